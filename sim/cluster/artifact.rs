@@ -9,9 +9,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::digest::Mark;
 use crate::drill::RunOptions;
-use crate::engine::{EngineKind, Wire};
 use crate::outcome::{Applied, Failure, Outcome};
 use crate::sabotage;
+use crate::scenario::engines::{EngineKind, Wire};
 use crate::scenario::{LoadOptions, Report, Scenario};
 
 /// One recorded run.
@@ -76,8 +76,8 @@ impl Artifact {
             missed: shared::missed_lines(missed, outcome.unfired_steps.iter().map(String::as_str)),
             path: scenario.path().to_owned(),
             seed: outcome.seed,
-            engine: crate::convert(&outcome.engine),
-            wire: crate::convert(&outcome.wire),
+            engine: crate::convert::convert(&outcome.engine),
+            wire: crate::convert::convert(&outcome.wire),
             tick_ms: outcome.tick_ms,
             inputs_max: options.inputs_max,
             sabotage: options.sabotage.map(|row| row.guard.to_owned()),
@@ -142,7 +142,7 @@ impl Artifact {
 
     /// The file's text.
     pub fn to_json(&self) -> String {
-        crate::convert::<shared::Artifact>(self).to_json()
+        crate::convert::convert::<shared::Artifact>(self).to_json()
     }
 
     /// Whether this version's digest function made the digest and the marks. If not, only the hosts of the marks can be

@@ -30,6 +30,7 @@ pub mod artifact;
 #[doc(hidden)]
 pub mod backend;
 mod compat;
+mod convert;
 pub mod digest;
 pub mod drill;
 pub mod engine;
@@ -38,17 +39,14 @@ pub mod fuzz;
 mod memo;
 pub mod oracles;
 pub mod outcome;
-#[doc(hidden)]
-pub mod replay;
 pub mod report;
 pub mod sabotage;
 pub mod scenario;
 pub mod shrink;
+mod truth;
 pub mod why;
 
 pub use firedrill_runtime::refusal;
 
-/// The same data as another type with the same keys: released types have typed fields where the testbed's are plain.
-fn convert<T: serde::de::DeserializeOwned>(from: &impl serde::Serialize) -> T {
-    serde_json::to_value(from).and_then(serde_json::from_value).expect("both types have these keys")
-}
+#[doc(hidden)]
+pub use self::compat::replay;

@@ -4,17 +4,17 @@
 
 use std::collections::BTreeMap;
 
+use firedrill::drill::{Change, Firing};
+use firedrill::file::Span;
 pub use firedrill::outcome::{
     Applied, Entry, EntryKind, ExpectationResult, Failure, Happening, Numbers, Verdict, Violation, effort,
 };
+use firedrill::scenario::StepIx;
 use firedrill_core::issuance::audit::Audit;
 use serde::Serialize;
 
 use crate::digest::Mark;
-use crate::drill::reach::Reach;
-use firedrill::drill::{Change, Firing};
-use firedrill::file::Span;
-use firedrill::scenario::StepIx;
+use crate::truth::reach::Reach;
 
 /// The whole result of one run.
 #[derive(Debug, Clone, Serialize)]

@@ -3,15 +3,16 @@
 use firedrill::drill::Branch;
 use firedrill::page::trace::Trace;
 use firedrill::page::{Believed, Explanation};
+use firedrill::record::entries;
 use firedrill::why::{Replay, Run, Why};
 use firedrill_world::micros;
 
+use crate::drill::budget::inputs_max;
 use crate::drill::{self, RecordedRun, RunOptions, words};
 use crate::explain::{Says, Topic, explain};
 use crate::outcome::Outcome;
+use crate::report;
 use crate::scenario::model::{Scenario, StepIx};
-use crate::{fuzz, report};
-use firedrill::record::entries;
 
 /// A drill, and how it was run.
 #[derive(Debug)]
@@ -29,7 +30,7 @@ impl<'a> Failing<'a> {
     /// The same for a run that took this effort.
     pub(crate) fn with_effort(scenario: &'a Scenario, options: RunOptions, effort: u64) -> Self {
         // A future may never come to rest, though the original did.
-        let most = fuzz::inputs_max(scenario).max(effort.saturating_mul(10));
+        let most = inputs_max(scenario).max(effort.saturating_mul(10));
         Self { scenario, options: RunOptions { inputs_max: options.inputs_max.or(Some(most)), ..options } }
     }
 

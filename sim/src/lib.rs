@@ -94,19 +94,13 @@ pub use self::analysis::{artifact, backend, campaign, replay, steer};
 #[doc(hidden)]
 pub use self::frontend::{in_test, starter};
 #[doc(hidden)]
+pub use self::model::text::say;
+#[doc(hidden)]
 pub use self::model::{record, text, verdict};
 #[doc(hidden)]
 pub use self::output::{results, terminal};
 #[doc(hidden)]
 pub use self::running::{cost, inspect, orchestrator, stall, stop};
-#[doc(hidden)]
-pub use self::text::say;
-
-use self::adapters::interface;
-use self::analysis::explain;
-use self::frontend::{compat, library};
-use self::output::story;
-use self::running::pool;
 
 pub use firedrill_world::{
     Duration, Effects, HostIx, Input, Instant, Machine, Now, RequestId, Rng, Seed, Source, Timers, WallTime,
@@ -114,6 +108,6 @@ pub use firedrill_world::{
 };
 
 pub use self::frontend::harness::drills;
-pub use clients::{Answer, Clients, Op, Reply, Workload};
-pub use scenario::{Belief, Severe, Sort};
-pub use system::{About, Apart, Boot, Cluster, Invariants, Note, Role, System, Words};
+pub use self::model::clients::{Answer, Clients, Op, Reply, Workload};
+pub use self::model::scenario::{Belief, Severe, Sort};
+pub use self::running::system::{About, Apart, Boot, Cluster, Invariants, Note, Role, System, Words};

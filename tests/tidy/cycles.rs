@@ -1,4 +1,4 @@
-//! The files of the testbed use each other in no circle.
+//! The files of the testbed and of the cluster's harness use each other in no circle.
 
 use std::collections::BTreeSet;
 
@@ -72,12 +72,12 @@ fn circles(mut uses: Vec<(String, String)>) -> Vec<String> {
 #[test]
 fn files_of_the_testbed_use_each_other_one_way() {
     let all = files(&["rs"]);
-    for (package, part) in [("sim/src/", ""), ("sim/world/src/", ""), ("sim/cluster/", "scenario")] {
+    for package in ["sim/src/", "sim/world/src/", "sim/cluster/"] {
         let module = |path: &str| {
             path.strip_suffix("/mod.rs").or(path.strip_suffix(".rs")).map(|path| path.replace('/', "::"))
         };
         let own = all.iter().filter_map(|file| Some((module(file.path.strip_prefix(package)?)?, file)));
-        let uses = uses(&own.filter(|(name, _)| name != "lib" && name.starts_with(part)).collect::<Vec<_>>());
+        let uses = uses(&own.filter(|(name, _)| name != "lib").collect::<Vec<_>>());
         assert!(uses.len() > 20, "only {} uses in {package}: does the search still work?", uses.len());
         report(&circles(uses), "Move what both need into a file of its own, below them.");
     }

@@ -1,22 +1,44 @@
-//! A module of the testbed uses only what comes before it in the order of the stages.
+//! A module of the testbed, or of the cluster's harness, uses only what comes before it in the order of the stages.
 //!
 //! A use counts for the module that defines the item, whatever re-exports lie between. So a released path may lead to a later stage,
-//! as long as no earlier one takes it.
+//! but only code outside the package takes it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::cycles::paths;
 use super::{File, files, report};
 
-/// The folders of `sim/src`, each with its modules.
-const STAGES: [(&str, &str); 6] = [
-    ("model", "ordering verdict text file seeds outcome exit scenario schema clients record"),
-    ("running", "cost stop progress stall inspect orchestrator system fuzz drill pool"),
-    ("analysis", "artifact shrink steer why explain backend replay campaign"),
-    ("output", "terminal results survival page story"),
-    ("adapters", "interface systems"),
-    ("frontend", "starter command library variables harness in_test compat"),
-];
+/// The source folder of a package, and its modules in order.
+struct Package {
+    folder: &'static str,
+    /// The modules of each stage, with the folder that they share.
+    stages: &'static [(&'static str, &'static str)],
+}
+
+const TESTBED: Package = Package {
+    folder: "sim/src/",
+    stages: &[
+        ("model", "ordering verdict text file seeds outcome exit scenario schema clients record"),
+        ("running", "cost stop progress stall inspect orchestrator system fuzz drill pool"),
+        ("analysis", "artifact shrink steer why explain backend replay campaign"),
+        ("output", "terminal results survival page story"),
+        ("adapters", "interface systems"),
+        ("frontend", "starter command library variables harness in_test compat"),
+    ],
+};
+
+const CLUSTER: Package = Package {
+    folder: "sim/cluster/",
+    stages: &[
+        ("", "convert memo scenario"),
+        ("", "sabotage engine"),
+        ("", "truth"),
+        ("oracles", "subsystem rule node gossip counters issuance netting model set all"),
+        ("", "outcome digest drill"),
+        ("", "explain report why shrink fuzz"),
+        ("", "artifact backend compat"),
+    ],
+};
 
 type Path = Vec<String>;
 
@@ -80,27 +102,45 @@ fn resolve(modules: &BTreeMap<Path, Module>, from: &[String], path: &[String]) -
     Some(at)
 }
 
+/// The module that a path spells out, if it starts at the root or at a parent.
+fn spelled(modules: &BTreeMap<Path, Module>, from: &[String], path: &[String]) -> Option<Path> {
+    let mut at = from.to_vec();
+    for (position, name) in path.iter().enumerate() {
+        let child = [&at[..], std::slice::from_ref(name)].concat();
+        match name.as_str() {
+            "crate" => at.clear(),
+            "super" => drop(at.pop()),
+            _ if position == 0 => return None,
+            _ if modules.contains_key(&child) => at = child,
+            _ => break,
+        }
+    }
+    Some(at)
+}
+
 /// The offences in these files, and the number of uses between different modules.
-fn check(files: &[File]) -> (Vec<String>, usize) {
+fn check(package: &Package, files: &[File]) -> (Vec<String>, usize) {
     let mut modules = BTreeMap::new();
     for file in files {
-        let Some(path) = file.path.strip_prefix("sim/src/") else { continue };
+        let Some(path) = file.path.strip_prefix(package.folder) else { continue };
         let path = path.trim_end_matches(".rs").split('/').filter(|part| !["mod", "lib"].contains(part));
         modules.insert(path.map(str::to_owned).collect::<Path>(), parse(&file.text));
     }
 
-    let order = STAGES
-        .iter()
-        .flat_map(|(stage, names)| names.split(' ').map(move |name| split(&format!("{stage}::{name}"))));
-    let order: Vec<Path> = order.collect();
+    let mut order: Vec<Path> = Vec::new();
+    for (folder, names) in package.stages {
+        order.extend(names.split(' ').map(|name| split(format!("{folder}::{name}").trim_start_matches(':'))));
+    }
     let rank = |module: &Path| order.iter().position(|listed| module.starts_with(listed));
 
     let mut offences = Vec::new();
     let mut uses = 0;
     for (from, module) in &modules {
         let name = from.join("::");
-        let is_test = name.contains("::tests") || name.ends_with("drill::windows");
-        if is_test || from.is_empty() || STAGES.iter().any(|(stage, _)| *stage == name) {
+        let is_product =
+            !from.iter().any(|part| ["tests", "testing", "benches", "examples"].contains(&part.as_str()));
+        let is_stage = from.is_empty() || package.stages.iter().any(|(folder, _)| *folder == name);
+        if !is_product || name.ends_with("drill::windows") || (is_stage && module.uses.is_empty()) {
             continue;
         }
         let Some(own) = rank(from) else {
@@ -109,14 +149,20 @@ fn check(files: &[File]) -> (Vec<String>, usize) {
         };
 
         for path in &module.uses {
-            let Some(used) = resolve(&modules, from, path).as_ref().and_then(rank) else { continue };
-            uses += usize::from(used != own);
-            if used > own {
-                offences.push(format!(
-                    "{name} uses {}, which is in {}",
-                    path.join("::"),
-                    order[used].join("::")
-                ));
+            let written = path.join("::");
+            let defined = resolve(&modules, from, path).as_ref().and_then(rank);
+            uses += usize::from(defined.is_some_and(|used| used != own));
+
+            let is_alias = spelled(&modules, from, path).is_some_and(|spelled| {
+                let is_facade = rank(&spelled).is_none() && !spelled.is_empty() && spelled.len() < path.len();
+                spelled.is_empty() || (defined.is_some() && !is_facade && rank(&spelled) != defined)
+            });
+            match defined {
+                Some(used) if used > own => {
+                    offences.push(format!("{name} uses {written}, which is in {}", order[used].join("::")));
+                }
+                _ if is_alias => offences.push(format!("{name} uses the alias {written}")),
+                _ => {}
             }
         }
     }
@@ -125,22 +171,27 @@ fn check(files: &[File]) -> (Vec<String>, usize) {
 
 #[test]
 fn imports_follow_the_order_of_the_stages() {
-    let (offences, uses) = check(&files(&["rs"]));
+    let files = files(&["rs"]);
+    for package in [TESTBED, CLUSTER] {
+        let (offences, uses) = check(&package, &files);
 
-    assert!(uses > 1_000, "only {uses} uses: does the search still work?");
-    report(
-        &offences,
-        "Move the item to an earlier stage, or its user to a later one. docs/architecture.md describes the stages.",
-    );
+        assert!(uses > 1_000, "only {uses} uses in {}: does the search still work?", package.folder);
+        report(
+            &offences,
+            "Import an item from its own stage. Move it to an earlier stage, or its user to a later one. \
+             docs/architecture.md describes the stages.",
+        );
+    }
 }
 
 #[test]
 fn a_re_export_hides_no_use() {
     let files = [
-        ("lib", "pub use self::running::drill;\nuse self::frontend::library;"),
+        ("lib", "pub use self::frontend::library;\npub use self::running::drill;"),
         ("running/mod", ""),
         ("running/drill", "pub use crate::library::{\n    Inner as Outcome,\n};"),
-        ("analysis/why", "use crate::drill::{self, Options};\nfn f(_: drill::Outcome) {}"),
+        ("analysis/why", "use crate::running::drill::{self, Options};\nfn f(_: drill::Outcome) {}"),
+        ("analysis/steer", "use crate::drill::Options;"),
         ("frontend/mod", ""),
         ("frontend/library", ""),
         ("stray", ""),
@@ -148,7 +199,11 @@ fn a_re_export_hides_no_use() {
     let files = files.map(|(path, text)| File { path: format!("sim/src/{path}.rs"), text: text.to_owned() });
 
     assert_eq!(
-        check(&files).0,
-        ["analysis::why uses drill::Outcome, which is in frontend::library", "stray is in no stage"]
+        check(&TESTBED, &files).0,
+        [
+            "analysis::steer uses the alias crate::drill::Options",
+            "analysis::why uses drill::Outcome, which is in frontend::library",
+            "stray is in no stage"
+        ]
     );
 }

@@ -6,10 +6,10 @@ use firedrill::backend::Settings;
 use serde::de::DeserializeOwned;
 
 use crate::drill::RunOptions;
-use crate::engine::{EngineKind, Wire};
 use crate::fuzz::{EngineMix, Mix, PROFILES, Profile, WireMix};
 use crate::sabotage::{self, SABOTAGE, Sabotage};
 use crate::scenario::NamedEngine;
+use crate::scenario::engines::{EngineKind, Wire};
 
 pub(super) const FLAGS: [&str; 4] = ["engine", "wire", "sabotage", "profile"];
 pub(super) const CORPUS_OF_A_SABOTAGE: &str =
@@ -145,7 +145,7 @@ pub(super) fn profile(settings: &Settings) -> &'static dyn Profile {
         .iter()
         .copied()
         .find(|profile| settings.get("profile").is_some_and(|name| name == profile.name()));
-    named.or_else(|| sabotage(settings).map(crate::fuzz::sabotage::profile_of)).unwrap_or(PROFILES[0])
+    named.or_else(|| sabotage(settings).map(crate::fuzz::profiles::profile_of)).unwrap_or(PROFILES[0])
 }
 
 /// The flags of one run, each after a space.

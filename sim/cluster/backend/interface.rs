@@ -13,15 +13,14 @@ use firedrill::results::Rule;
 use firedrill::seeds::{Seeds, Shard};
 use firedrill::terminal::style::plural;
 
+use super::draws::{RandomDrills, terms};
 use super::loaded::{Loaded, read};
 use super::{flags, guards, list, sabotages};
 use crate::artifact::Artifact;
 use crate::drill::RunOptions;
 use crate::fuzz::EngineMix;
-use crate::fuzz::campaign::Plan;
 use crate::fuzz::chosen::{Choice, repertoire};
-use crate::fuzz::draws::{RandomDrills, terms};
-use crate::fuzz::steer::{self, Corpus, profile_of};
+use crate::fuzz::steer::{self, Corpus, Plan, profile_of};
 use crate::oracles::RULES;
 use crate::scenario::Document;
 

@@ -19,10 +19,10 @@ use serde_json::{Map, Value, json};
 
 use super::{flags, header, issuance, netting, story};
 use crate::drill::{self, RecordedRun, RunError, RunOptions, input_cost_us, words};
-use crate::engine::{EngineKind, Wire};
 use crate::oracles::RULES;
 use crate::report::kinds::LEGEND;
 use crate::report::trace::Trace;
+use crate::scenario::engines::{EngineKind, Wire};
 use crate::scenario::model::{Step, StepIx};
 use crate::scenario::unobserved::needs_whole_node;
 use crate::scenario::{Document, LoadOptions, NamedEngine, Scenario, faults};
@@ -186,7 +186,7 @@ impl Drill for Loaded {
         let text = story::Page { story: &story, cells: terminal::cells() }.to_string();
 
         // The released type has a verdict that cannot say INCOMPLETE.
-        let mut fields: Map<String, Value> = crate::convert(&story);
+        let mut fields: Map<String, Value> = crate::convert::convert(&story);
         fields.remove("verdict");
 
         let story = Story { text, has_reasons: true, fields, more: None, second_digest: None };
@@ -268,7 +268,7 @@ fn outcome(scenario: &Scenario, options: &RunOptions, run: RecordedRun) -> backe
     );
 
     let mut outcome = backend::Outcome::new(record, scenario.oracles_off.clone());
-    outcome.settings = crate::convert(&json!({
+    outcome.settings = crate::convert::convert(&json!({
         "engine": label.engine,
         "wire": label.wire,
         "tick_ms": label.tick_ms,

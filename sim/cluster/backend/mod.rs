@@ -1,5 +1,8 @@
 //! Our cluster as a back end of the command.
 
+pub(crate) mod detection;
+pub(crate) mod detection_page;
+pub(crate) mod draws;
 mod flags;
 mod guards;
 mod header;

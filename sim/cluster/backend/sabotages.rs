@@ -12,9 +12,9 @@ use firedrill::results::Format;
 use firedrill::terminal::style::{ASKED, BAD, FAINT, GOOD, STRONG, count, paint};
 use firedrill::terminal::wrap::{padded, width};
 
-use super::flags;
-use crate::fuzz::sabotage::{Caught, SEEDS_MAX, STARTS, table};
-use crate::report::page::campaign;
+use super::detection::{Caught, SEEDS_MAX, STARTS, table};
+use super::{detection_page, flags};
+
 use crate::sabotage::{self, SABOTAGE};
 
 /// Prints the table. It ends with 4 if a guard was not caught.
@@ -57,7 +57,7 @@ pub(super) fn fuzz(call: Call<'_>) -> Result<Exit, Halt> {
     } else {
         write!(out, "{}", Sabotages { table: &table })?;
     }
-    matches.get_one::<PathBuf>("report").map_or(Ok(()), |to| put(to, &campaign::sabotages(&table)))?;
+    matches.get_one::<PathBuf>("report").map_or(Ok(()), |to| put(to, &detection_page::sabotages(&table)))?;
     Ok(if table.iter().all(Caught::is_accounted_for) { Exit::Pass } else { Exit::NothingRan })
 }
 

@@ -225,7 +225,7 @@ mod tests {
     fn pairs_with_the_same_receivers_stand_together() {
         let text =
             "name = \"x\"\nabout = \"X.\"\ntime_limit = \"1s\"\n[nodes]\nnames = [\"a\", \"b\", \"c\"]\n";
-        let options = crate::scenario::LoadOptions::for_engine(crate::engine::EngineKind::Event);
+        let options = crate::scenario::LoadOptions::for_engine(crate::scenario::engines::EngineKind::Event);
         let none = |_: &std::path::Path| Err(std::io::ErrorKind::NotFound.into());
         let scenario = Scenario::parse(text, std::path::Path::new("x.toml"), &none, options).unwrap();
         let [a, b, c] = [0, 1, 2].map(HostIx);

@@ -2,9 +2,10 @@
 
 use firedrill::record::basis::Basis;
 
-use crate::oracles::rules_of;
+use crate::oracles::all::rules_of;
+use crate::scenario::catalog::properties::Omission;
 use crate::scenario::model::{Scenario, Step};
-use crate::scenario::unobserved::{Omission, needs_whole_node, unused_currency};
+use crate::scenario::unobserved::{needs_whole_node, unused_currency};
 
 /// How much of the cluster a run has exercised.
 #[derive(Debug, Clone, Copy)]

@@ -3,13 +3,12 @@
 //! Cheap enough to check after every input, except for the audit: it adds up all rows, so callers do that only when
 //! the rows have changed ([`rows_version`]).
 
-use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::issuance::election::Decision;
 use firedrill_core::node::Node;
 
-use super::expect::meets;
+use super::words::amount;
 use crate::scenario::catalog::figure_name;
-use crate::scenario::model::{AuditFigure, Fact};
+use crate::scenario::model::{Bound, Fact};
 
 /// Changes with the rows that a node has; `None` without issuance.
 pub(super) fn rows_version(node: &Node) -> Option<u64> {
@@ -73,14 +72,19 @@ pub(super) fn testify(fact: &Fact, node: &Node, host: &str) -> String {
     }
 }
 
-/// A figure as people read it.
-pub(super) fn amount(figure: AuditFigure, value: u64) -> String {
-    if figure.is_amount() { Decimal::from_units(u128::from(value)).to_string() } else { value.to_string() }
-}
-
 fn names(decision: &Decision, wanted: Option<&firedrill_core::id::NodeId>) -> bool {
     match (decision, wanted) {
         (Decision::SuccessorIs { successor }, Some(wanted)) => successor == wanted,
         (_, wanted) => wanted.is_none(),
+    }
+}
+
+/// Whether a reading is within a bound. `truth` is what the workload added, where that can be meant.
+pub(super) fn meets<T: Ord + Copy + Default>(bound: Bound<T>, reading: T, truth: Option<&T>) -> bool {
+    match bound {
+        Bound::Equals(value) => reading == value,
+        Bound::AtLeast(value) => reading >= value,
+        Bound::AtMost(value) => reading <= value,
+        Bound::Truth => reading == truth.copied().unwrap_or_default(),
     }
 }

@@ -3,51 +3,24 @@
 //! A whole node is called through its public handle. The event engine has only the core, so there the operations that bypass the core
 //! go straight to the store.
 
-use std::collections::BTreeMap;
-
+use firedrill::record::EventKind;
 use firedrill_core::netting::error::NettingError;
-use firedrill_core::netting::machine::{Call, CallId};
+use firedrill_core::netting::machine::Call;
 use firedrill_core::netting::movement::Movement;
 use firedrill_core::netting::names::Scope;
 use firedrill_core::netting::store::{Answer, Post, Request};
-use firedrill_core::placement::Placement;
 use firedrill_core::time::Instant;
 use firedrill_runtime::node::backend::in_memory;
 use firedrill_runtime::node::{CallError, Cursor, StatementQuery};
 
 use super::cluster::Cluster;
 use super::observer::Observer;
-use super::{call_words, words};
+use super::words;
 use crate::engine::api::{CallNumber, ClientAction, Observation, Operation, Reply, Response};
-use crate::engine::{Cause, Flow, HostState, Step};
-use crate::oracles::World;
+use crate::engine::{Cause, Flow, HostState, Step, call_words};
 use crate::oracles::model::{Invocation, Judgement, Model};
-
 use crate::scenario::model::HostIx;
-use firedrill::record::EventKind;
-
-/// The calls of a run.
-#[derive(Debug, Default)]
-pub(super) struct Calls {
-    /// None if the drill turns the model off.
-    pub(super) model: Option<Box<Model>>,
-    next_number: u64,
-    /// The call that the drill is handing to a core or to the store right now, and its node.
-    pub(super) current: Option<(HostIx, CallNumber)>,
-    in_cores: BTreeMap<(HostIx, CallId), CallNumber>,
-    /// The calls whose responses belong in the timeline, in words.
-    narrated: BTreeMap<CallNumber, String>,
-    /// Responses that the clients have not read yet.
-    pub(super) responses: Vec<(CallNumber, Response)>,
-    /// The latest node list of take-over, until the drill reads it.
-    pub(super) shared_list: Option<Placement>,
-}
-
-impl Calls {
-    pub(super) fn new(model: Option<Box<Model>>) -> Self {
-        Self { model, ..Self::default() }
-    }
-}
+use crate::truth::world::World;
 
 /// How a step makes its call. Workloads use the default.
 #[derive(Debug, Clone, Copy, Default)]

@@ -224,3 +224,7 @@ pub(super) fn pick<T: Clone>(rng: &mut Rng, from: &[T]) -> T {
 pub(super) fn name<T, E: std::fmt::Debug>(made: Result<T, E>) -> T {
     made.expect("it is made by the rules")
 }
+
+pub(super) fn euro() -> Currency {
+    name(Currency::new(Transfers::CURRENCY))
+}

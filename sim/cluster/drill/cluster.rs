@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use firedrill::drill::{Agenda, Hosts, Levers, Run, Token, Trace};
+use firedrill::drill::{Agenda, Conductor, Hosts, Levers, Run, Token, Trace};
 use firedrill_core::config::Config;
 use firedrill_core::id::{CounterName, NodeId};
 use firedrill_core::io::Command;
@@ -14,13 +14,12 @@ use firedrill_core::time::{Instant, micros};
 use firedrill_world::{Rng, Seed};
 
 use super::applied::{By, Log};
-use super::call_step::Caller;
+use super::caller::Caller;
 use super::lease::{Line, names_the_line};
-use super::money::Money;
+use super::money_state::Money;
 use super::observer::Observer;
-use super::operator::Order;
-use super::standing::Standing;
-use super::tasks::Due;
+use super::standing::{Order, Standing};
+use super::tasks::{Due, add};
 use crate::engine::{Engine, Fault, FaultId, HostState, clocks};
 use crate::scenario::model::{Action, EventPattern, Fact, HostIx, Scenario, StepIx, Work, one_of};
 use crate::scenario::rollout;
@@ -367,7 +366,5 @@ impl Levers for Cluster<'_, '_> {
     }
 }
 
-/// Puts a task on the agenda.
-pub(super) fn add(agenda: &mut Agenda<Due>, at: Instant, task: Due) {
-    agenda.add(clocks::world_instant(at), task);
-}
+/// The conductor of a drill of our cluster.
+pub(super) type Drill<'e, 's> = Conductor<'s, Cluster<'e, 's>>;

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use firedrill::drill::{self, Decision, Demand, Witnesses};
+use firedrill::record::Expectation;
 use firedrill::scenario::Belief;
 use firedrill_core::id::{CounterName, NodeId};
 use firedrill_core::io::Event;
@@ -15,19 +16,19 @@ use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::node::Node;
 use firedrill_core::time::Instant;
 
-use super::{belief, pattern, stored, timeline, words};
+use super::belief::meets;
+use super::{belief, stored, timeline, words};
 use crate::engine::{Engine, HostState, Step, clocks};
-
 use crate::scenario::catalog;
 use crate::scenario::model::{Bound, EventPattern, Fact, HostIx, Scenario, Window};
-use firedrill::record::Expectation;
+use crate::truth::pattern;
 
 /// What each host says of a fact, the store where that is asked; none where it does not run, or is not asked.
 type Says = Vec<Option<bool>>;
 
 /// What facts depend on besides the state of cores.
 #[derive(Debug, Default)]
-struct Truth {
+pub(super) struct Truth {
     /// What the workload added, by counter.
     added: BTreeMap<CounterName, u64>,
     /// The readiness of the hosts whose handle reports it. It overrides that of the core.
@@ -45,7 +46,7 @@ struct Witness<'a> {
 /// The whole cluster, for queries.
 struct Everybody<'a> {
     scenario: &'a Scenario,
-    truth: &'a Truth,
+    pub(super) truth: &'a Truth,
     engine: &'a dyn Engine,
 }
 
@@ -68,7 +69,7 @@ pub(super) struct Expectations<'s> {
     scenario: &'s Scenario,
     /// For facts about audits: which rows of each host were added up last.
     audited: Vec<Vec<Option<u64>>>,
-    truth: Truth,
+    pub(super) truth: Truth,
     verdicts: Verdicts<'s>,
 }
 
@@ -520,16 +521,6 @@ fn view_is(node: &Node, members: &[NodeId]) -> bool {
         peers += 1;
     }
     peers + 1 == members.len() && members.contains(node.id())
-}
-
-/// Whether a reading is within a bound. `truth` is what the workload added, where that can be meant.
-pub(super) fn meets<T: Ord + Copy + Default>(bound: Bound<T>, reading: T, truth: Option<&T>) -> bool {
-    match bound {
-        Bound::Equals(value) => reading == value,
-        Bound::AtLeast(value) => reading >= value,
-        Bound::AtMost(value) => reading <= value,
-        Bound::Truth => reading == truth.copied().unwrap_or_default(),
-    }
 }
 
 fn metric(witness: Witness<'_>, name: &str, label: Option<&(String, String)>) -> Option<u64> {

@@ -21,8 +21,9 @@ mod agreement;
 mod applied;
 mod basis;
 mod belief;
+pub(crate) mod budget;
 mod call_step;
-pub(crate) mod call_words;
+mod caller;
 mod calls;
 mod clients;
 mod cluster;
@@ -30,10 +31,10 @@ mod expect;
 mod happening;
 mod lease;
 mod money;
+mod money_state;
 mod observer;
 mod operator;
-mod pattern;
-pub mod reach;
+mod options;
 mod record;
 mod settle;
 mod standing;
@@ -49,121 +50,33 @@ pub(crate) mod words;
 use std::any::Any;
 use std::ops::ControlFlow;
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::Arc;
-use std::sync::atomic::AtomicBool;
 use std::time::Duration;
 
 use firedrill::drill::{Branch, Conductor, Levers as _, Run, Script};
+use firedrill::record::EventKind;
 use firedrill_core::time::Instant;
 use firedrill_world::{DiskHealth, Seed};
 
 use self::applied::{By, Log};
-use self::cluster::Cluster;
+use self::cluster::{Cluster, Drill};
 use self::observer::Observer;
-use self::operator::Order;
+pub use self::options::{EngineLabel, RunError, RunOptions};
 pub(crate) use self::record::{RecordedRun, input_cost_us, waivers};
 use self::settle::Settled;
+use self::standing::Order;
 pub use self::witness::{Failed, Gone, Witness};
 use crate::digest::Digest;
 use crate::engine::event::{EventEngine, EventOptions};
 use crate::engine::turmoil::{TurmoilEngine, TurmoilOptions};
-use crate::engine::{Engine, EngineKind, Wire, clocks};
-use crate::oracles::{Oracles, UnknownOracle, World, no_alarm};
+use crate::engine::{Engine, clocks};
+use crate::oracles::Oracles;
+use crate::oracles::node::no_alarm;
 use crate::outcome::{Outcome, Violation};
-use crate::sabotage::Sabotage;
 use crate::scenario::Scenario;
+use crate::scenario::engines::{EngineKind, Wire};
 use crate::scenario::model::{EventPattern, Fact, FloodKind, Host, HostIx, Step};
-use firedrill::record::EventKind;
-
-/// The conductor of a drill of our cluster.
-type Drill<'e, 's> = Conductor<'s, Cluster<'e, 's>>;
-
-/// How to run a scenario.
-#[derive(Debug, Clone)]
-pub struct RunOptions {
-    /// The seed; the scenario's own when `None`.
-    pub seed: Option<u64>,
-    /// Which engine.
-    pub engine: EngineKind,
-    /// What crosses the event engine's network; fast where no verb needs bytes when `None`.
-    pub wire: Option<Wire>,
-    /// The tick length on turmoil, in milliseconds.
-    pub tick_ms: u64,
-    /// What the cluster lacks, if anything.
-    pub sabotage: Option<&'static Sabotage>,
-    /// Keep a mark of each event, to find the first that differs.
-    pub keep_trail: bool,
-    /// Keep the faults as they are applied.
-    pub keep_schedule: bool,
-    /// Report what this event was, counted from 0.
-    pub tell_event: Option<usize>,
-    /// Keep a timeline.
-    pub timeline: bool,
-    /// The run fails after this many handled inputs: a cluster that endlessly exchanges messages never ends by itself.
-    /// Sent data counts too, by its size ([`effort`](crate::outcome::effort)).
-    pub inputs_max: Option<u64>,
-    /// Gives the run another future from a moment on.
-    pub branch: Option<Branch>,
-    /// Ends the run soon after it becomes true.
-    pub cancel: Option<Arc<AtomicBool>>,
-}
-
-impl Default for RunOptions {
-    fn default() -> Self {
-        Self {
-            seed: None,
-            engine: EngineKind::Event,
-            wire: None,
-            tick_ms: TurmoilOptions::default().tick_ms,
-            sabotage: None,
-            keep_trail: false,
-            keep_schedule: false,
-            tell_event: None,
-            timeline: true,
-            inputs_max: None,
-            branch: None,
-            cancel: None,
-        }
-    }
-}
-
-/// Why there is no outcome.
-#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
-pub enum RunError {
-    /// The run was asked to end.
-    #[error("cancelled at {at_ms} ms of the run")]
-    Cancelled {
-        /// How far it had come, in milliseconds.
-        at_ms: u64,
-    },
-    /// A verb of the scenario acts on bytes, and fast mode has none.
-    #[error(
-        "scenario {scenario:?} needs real bytes (a byte-level verb, or hosts with different secrets or cluster names): use --wire full"
-    )]
-    NeedsBytes {
-        /// The scenario's name.
-        scenario: String,
-    },
-    /// The scenario turns an oracle off that does not exist.
-    #[error("scenario {scenario:?}, [oracles] off: {problem}")]
-    Oracle {
-        /// The scenario's name.
-        scenario: String,
-        /// Which.
-        problem: UnknownOracle,
-    },
-}
-
-/// What an engine says of itself in an outcome.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct EngineLabel {
-    /// `event` or `turmoil`.
-    pub engine: &'static str,
-    /// `fast` or `full` on the event engine.
-    pub wire: Option<&'static str>,
-    /// The tick length on turmoil, in milliseconds.
-    pub tick_ms: Option<u64>,
-}
+pub use crate::truth::reach;
+use crate::truth::world::World;
 
 /// Runs a scenario on the engine that the options name.
 ///

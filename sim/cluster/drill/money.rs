@@ -4,80 +4,25 @@
 //! if operators handed it out, and so do clients; a node that boots has it at once. With take-over, nodes get the
 //! list from the store instead.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use firedrill::drill::Agenda;
 use firedrill_core::id::NodeId;
 use firedrill_core::netting::machine::Call;
-use firedrill_core::netting::names::Scope;
 use firedrill_core::netting::store::Request;
 use firedrill_core::placement::Placement;
-use firedrill_world::{Rng, Seed};
 
 use super::calls::CallOptions;
-use super::clients::{Clients, PATIENCE, PAUSE, Turn, pick};
-use super::cluster::{Cluster, add};
-use super::tasks::Due;
+use super::clients::{PATIENCE, PAUSE, Turn, pick};
+use super::cluster::Cluster;
+use super::money_state::Money;
+use super::tasks::{Due, add};
 use crate::engine::HostState;
 use crate::engine::api::Operation;
-use crate::scenario::model::{Action, HostIx, Scenario, Work, owned};
+use crate::scenario::model::{Action, HostIx};
 
 /// The longest that a list is on its way to a node, in milliseconds.
 const LIST_MS_MAX: u64 = 3_000;
-
-/// The state of it.
-#[derive(Debug)]
-pub(super) struct Money {
-    /// By workload; none where it increments.
-    clients: Vec<Option<Clients>>,
-    /// Which node writes which scope, according to the operators. None if nobody nets.
-    list: Option<Placement>,
-    /// The list that clients go by.
-    known: Option<Placement>,
-    /// Hosts by node id.
-    hosts: BTreeMap<NodeId, HostIx>,
-    /// Whether it is another than nodes boot with.
-    changed: bool,
-    has_takeover: bool,
-    rng: Rng,
-}
-
-impl Money {
-    pub(super) fn new(scenario: &Scenario, seed: &Seed) -> Self {
-        let seed = seed.fork("money");
-        let clients = scenario.workloads.iter().enumerate().map(|(ix, workload)| match &workload.work {
-            Work::Transfer(spec) => Some(Clients::new(*spec, &seed.fork_index("clients", ix as u64))),
-            Work::Increment { .. } => None,
-        });
-        let nets = || scenario.hosts.iter().enumerate().filter(|(_, host)| host.netting.is_some());
-        let starters = nets().filter(|(_, host)| host.from_start).map(|(_, host)| host.id.clone());
-        let list = Placement::new(starters).ok();
-        Self {
-            clients: clients.collect(),
-            known: list.clone(),
-            list,
-            hosts: nets().map(|(ix, host)| (host.id.clone(), HostIx(ix))).collect(),
-            changed: false,
-            has_takeover: scenario.steps.iter().any(|step| step.action.is("takeover")),
-            rng: seed.fork("lists").rng(),
-        }
-    }
-
-    /// Clients go by the list as it is.
-    pub(super) fn tell_clients(&mut self) {
-        self.known = self.list.clone();
-    }
-
-    pub(super) fn owner(&self, scope: &Scope) -> Option<HostIx> {
-        self.hosts.get(self.list.as_ref()?.owner_of(scope)).copied()
-    }
-
-    /// The target of a symbol that refers to the writer of a scope.
-    pub(super) fn meant(&self, symbol: &str) -> Option<HostIx> {
-        self.owner(&Scope::new(owned(symbol)?).ok()?)
-    }
-}
 
 impl Cluster<'_, '_> {
     /// Puts money into the wallets.

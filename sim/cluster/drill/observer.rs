@@ -3,30 +3,36 @@
 //! For most inputs (a frame that changes nothing) this only costs comparisons: no allocation, no text. The engine is
 //! asked to stop if a step waits for exactly this event, if an oracle fires, or if the run is cancelled.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use firedrill::record::EventKind;
 use firedrill::scenario::Action;
 use firedrill_core::io::{Command, Event};
+use firedrill_core::netting::machine::CallId;
+use firedrill_core::placement::Placement;
 use firedrill_core::time::Instant;
 
 use super::agreement::Agreement;
-use super::calls::Calls;
 use super::expect::Expectations;
 use super::happening::Lookout;
-use super::reach::{CLOCK_STEPPED_CUT_OFF, INCARNATION_REUSED, MACHINE_STARTED_CUT_OFF, Reach};
+use super::options::RunOptions;
 use super::takeover::Takeovers;
 use super::timeline::{self, Timeline};
 use super::witness::{Failed, Gone, Witness};
-use super::{RunOptions, pattern, words};
+use super::words;
 use crate::digest::Digest;
-use crate::engine::api::Observation;
+use crate::engine::api::{CallNumber, Observation, Response};
 use crate::engine::{Cause, Engine, Fault, Flow, Loss, Step, Transaction, Watch};
+use crate::oracles::Oracles;
 use crate::oracles::model::{self, Model};
-use crate::oracles::{Oracles, World, progress};
+use crate::oracles::node::progress;
 use crate::outcome::{Violation, effort};
 use crate::scenario::model::{HostIx, Scenario, Start, StepIx};
-use firedrill::record::EventKind;
+use crate::truth::pattern;
+use crate::truth::reach::{CLOCK_STEPPED_CUT_OFF, INCARNATION_REUSED, MACHINE_STARTED_CUT_OFF, Reach};
+use crate::truth::world::World;
 
 /// How many inputs may pass between two checks of the cancel flag.
 const CANCEL_EVERY: u32 = 1 << 12;
@@ -497,5 +503,28 @@ const fn clock_fault(fault: &Fault) -> Option<(HostIx, &'static str)> {
         Some((*host, MACHINE_STARTED_CUT_OFF))
     } else {
         None
+    }
+}
+
+/// The calls of a run.
+#[derive(Debug, Default)]
+pub(super) struct Calls {
+    /// None if the drill turns the model off.
+    pub(super) model: Option<Box<Model>>,
+    pub(super) next_number: u64,
+    /// The call that the drill is handing to a core or to the store right now, and its node.
+    pub(super) current: Option<(HostIx, CallNumber)>,
+    pub(super) in_cores: BTreeMap<(HostIx, CallId), CallNumber>,
+    /// The calls whose responses belong in the timeline, in words.
+    pub(super) narrated: BTreeMap<CallNumber, String>,
+    /// Responses that the clients have not read yet.
+    pub(super) responses: Vec<(CallNumber, Response)>,
+    /// The latest node list of take-over, until the drill reads it.
+    pub(super) shared_list: Option<Placement>,
+}
+
+impl Calls {
+    pub(super) fn new(model: Option<Box<Model>>) -> Self {
+        Self { model, ..Self::default() }
     }
 }

@@ -6,25 +6,14 @@ use firedrill_core::config::Secret;
 use firedrill_core::io::{Command, Reply};
 use firedrill_core::netting::names::{Account, Scope};
 
-use super::call_step::euro;
+use super::clients::euro;
 use super::cluster::Cluster;
-use super::standing::Effect;
+use super::standing::{Effect, Order};
 use crate::engine::{Database, ExtraFault, Fault, OwnFault, StoreFault, Way};
 use crate::scenario::model::{Action, FloodKind, HostIx, Scenario, StoreSpec, StoreState};
 
 /// What `rotate_secret` replaces the configured secret with.
 const NEXT_SECRET: &str = "the next secret for drills";
-
-/// A command from an operator to a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Order {
-    /// Seal no more.
-    Pause,
-    /// Continue.
-    Resume,
-    /// Your clock is right.
-    ConfirmClock,
-}
 
 impl Cluster<'_, '_> {
     /// Carries out a verb of this cluster. Lasting effects are stored under the token.

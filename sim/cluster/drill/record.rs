@@ -10,13 +10,15 @@ use firedrill::verdict::Waivers;
 use firedrill_core::time::micros;
 
 use super::basis::{Extent, basis};
-use super::reach::Reach;
+use super::cluster::Drill;
+use super::options::EngineLabel;
 use super::settle::Settled;
-use super::{Drill, EngineLabel, stored, words};
+use super::{stored, words};
 use crate::digest::Mark;
 use crate::engine::{HostState, clocks};
 use crate::outcome::{Applied, Happening, IssuanceReport, NettingReport, Outcome};
 use crate::scenario::model::{HostIx, Scenario, StepIx};
+use crate::truth::reach::Reach;
 
 /// The record of a run, and the facts that only this cluster has.
 #[derive(Debug, Clone)]

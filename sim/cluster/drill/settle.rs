@@ -8,18 +8,17 @@
 use std::time::Duration;
 
 use firedrill::drill::Run;
+use firedrill::record::EventKind;
 use firedrill_core::issuance::fence::Verdict;
 use firedrill_core::issuance::window::Epoch;
 use firedrill_core::time::Instant;
 
-use super::cluster::Cluster;
-use super::{Drill, words};
+use super::cluster::{Cluster, Drill};
+use super::words;
 use crate::engine::clocks;
-use crate::oracles::bounds::{Bound, FailedClaims, FaultHistory, liveness_bound};
-use crate::oracles::rules_of;
-
+use crate::oracles::all::rules_of;
 use crate::scenario::model::HostIx;
-use firedrill::record::EventKind;
+use crate::truth::bounds::{Bound, FailedClaims, FaultHistory, liveness_bound};
 
 /// How many suspicion timeouts nodes that never agree are watched for after the drill.
 const PARTED_FOR: u32 = 10;

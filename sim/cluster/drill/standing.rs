@@ -8,7 +8,7 @@ use firedrill::drill::Token;
 use firedrill_core::id::NodeId;
 use firedrill_core::netting::names::Account;
 
-use super::call_step::euro;
+use super::clients::euro;
 use crate::engine::{Database, ExtraFault, Fault, OwnFault, StoreFault};
 use crate::scenario::model::{HostIx, StoreSpec};
 
@@ -116,6 +116,17 @@ impl Standing {
         let way = |&host| Fault::Own(OwnFault::Store(StoreFault::Way { host, spec: now(host) }));
         hosts.iter().map(way).collect()
     }
+}
+
+/// A command from an operator to a node.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Order {
+    /// Seal no more.
+    Pause,
+    /// Continue.
+    Resume,
+    /// Your clock is right.
+    ConfirmClock,
 }
 
 #[cfg(test)]

@@ -3,7 +3,7 @@
 use firedrill_core::netting::store::memory::{Known, LedgerState, Session};
 use firedrill_core::netting::store::{Mode, Outcome, Report};
 
-use super::expect::meets;
+use super::belief::meets;
 use crate::outcome::NettingReport;
 use crate::scenario::catalog::phase_name;
 use crate::scenario::model::Fact;

@@ -1,7 +1,9 @@
 //! What this cluster has on its agenda besides the steps of a drill.
 
-use firedrill::drill::{Place, Task};
+use firedrill::drill::{Agenda, Place, Task};
+use firedrill_core::time::Instant;
 
+use crate::engine::clocks;
 use crate::scenario::model::HostIx;
 
 /// Something that is due at a moment.
@@ -32,4 +34,9 @@ impl Task for Due {
             Self::Client(workload, _) => Place::AfterSteps(3, workload),
         }
     }
+}
+
+/// Puts a task on the agenda.
+pub(super) fn add(agenda: &mut Agenda<Due>, at: Instant, task: Due) {
+    agenda.add(clocks::world_instant(at), task);
 }

@@ -11,12 +11,11 @@ use std::time::Duration;
 use firedrill::scenario::{Action, StepIx};
 use firedrill_core::time::Instant;
 
-use crate::engine::Passage;
-use crate::engine::{Engine, Fault, Loss, Step, Transaction};
-use crate::oracles::World;
-use crate::oracles::bounds::Bound;
+use crate::engine::{Engine, Fault, Loss, Passage, Step, Transaction};
 use crate::outcome::Violation;
 use crate::scenario::model::HostIx;
+use crate::truth::bounds::Bound;
+use crate::truth::world::World;
 
 /// What failed.
 #[derive(Debug, Clone, Copy)]

@@ -4,14 +4,14 @@ use std::fmt::Write as _;
 
 pub(crate) use firedrill::say::{names as list, offset, percent, time};
 use firedrill_core::id::NodeId;
+use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::issuance::election::Decision;
 use firedrill_core::time::Instant;
 
-use super::belief;
 use crate::scenario::catalog::{ending_name, figure_name, phase_name};
 use crate::scenario::model::{
-    Action, Bound, DiskHealth, EventPattern, Expect, Fact, HostIx, Moment, Scenario, Start, StepIx,
-    StoreSpec, StoreState, Window,
+    Action, AuditFigure, Bound, DiskHealth, EventPattern, Expect, Fact, HostIx, Moment, Scenario, Start,
+    StepIx, StoreSpec, StoreState, Window,
 };
 
 /// A moment of the run, as the time since its start.
@@ -169,7 +169,7 @@ fn fact(scenario: &Scenario, fact: &Fact) -> String {
             format!("the last election of {} decided {name}{successor}", who(on))
         }
         Fact::Audit { on, figure, value } => {
-            let reading = |reading: u64| belief::amount(*figure, reading);
+            let reading = |reading: u64| amount(*figure, reading);
             let value = match *value {
                 Bound::Equals(value) => reading(value),
                 Bound::AtLeast(value) => format!("at least {}", reading(value)),
@@ -197,4 +197,9 @@ fn bound<T: std::fmt::Display>(bound: Bound<T>) -> String {
         Bound::AtMost(value) => format!("at most {value}"),
         Bound::Truth => "what the workload added".to_owned(),
     }
+}
+
+/// A figure as people read it.
+pub(super) fn amount(figure: AuditFigure, value: u64) -> String {
+    if figure.is_amount() { Decimal::from_units(u128::from(value)).to_string() } else { value.to_string() }
 }

@@ -16,9 +16,6 @@ use firedrill_runtime::node::{
 /// How long a follower of the feed waits for a settlement.
 pub(crate) const FEED_WAIT: Duration = Duration::from_secs(1);
 
-/// The `netting.takeover_after_ms` of drills.
-pub(crate) const TAKEOVER_AFTER: Duration = Duration::from_secs(5);
-
 /// Identifies a call within a run. The movements of a batch have consecutive numbers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct CallNumber(pub(crate) u64);

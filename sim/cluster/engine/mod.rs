@@ -9,6 +9,7 @@
 
 #[doc(hidden)]
 pub mod api;
+pub(crate) mod call_words;
 pub(crate) mod clocks;
 pub(crate) mod dialect;
 pub mod event;
@@ -34,14 +35,11 @@ use firedrill_core::rules::Guard;
 use firedrill_core::time::{Instant, Now, WallTime};
 use firedrill_core::wire::Header;
 pub use firedrill_world::{FaultId, Flow, HostState, Passage, Stats, Way};
-use serde::{Deserialize, Serialize};
 
 use crate::sabotage::Sabotage;
 use crate::scenario::Folding;
+pub use crate::scenario::engines::{EngineKind, WALL_AT_START, Wire};
 use crate::scenario::model::{FloodKind, HostIx, Scenario, StoreSpec};
-
-/// The wall clock of a host without offset at true time zero: 2026-01-01T00:00:00Z, the same on every engine.
-pub const WALL_AT_START: WallTime = WallTime::from_unix_ms(1_767_225_600_000);
 
 /// The window that is current at a moment of true time.
 pub fn true_window(config: &IssuanceConfig, at: Instant) -> Window {
@@ -61,36 +59,6 @@ fn prepare(node: &mut Node, config: &Config, boot: u32, sabotage: Option<&Sabota
     } else if folding == Folding::Always {
         node.fold_eagerly();
     }
-}
-
-/// Which engine runs a scenario.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum EngineKind {
-    /// The event queue.
-    Event,
-    /// The production node on turmoil.
-    Turmoil,
-}
-
-impl EngineKind {
-    /// Its name in files, flags and reports.
-    pub(crate) const fn name(self) -> &'static str {
-        match self {
-            Self::Event => "event",
-            Self::Turmoil => "turmoil",
-        }
-    }
-}
-
-/// What crosses the network of the event engine.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Wire {
-    /// Messages as values.
-    Fast,
-    /// Real bytes, MACs and modelled connections.
-    Full,
 }
 
 /// Why a node was called.

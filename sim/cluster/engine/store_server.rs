@@ -24,9 +24,10 @@ use firedrill_core::netting::takeover::{EvictionError, Heartbeat, Probing, Roste
 use firedrill_core::time::WallTime;
 use firedrill_world::{Arrival, FaultId, HostClock, HostIx, Instant, Rng, Seed, Service, micros};
 
-use super::api::{HeartbeatCommit, Observation, TAKEOVER_AFTER};
+use super::api::{HeartbeatCommit, Observation};
 use super::{StoreFault, clocks};
 use crate::sabotage::{RosterRules, Sabotage, Store, store_of};
+use crate::scenario::engines::TAKEOVER_AFTER;
 use crate::scenario::model::{StoreSpec, StoreState};
 
 /// A way through a quiet network, one way.

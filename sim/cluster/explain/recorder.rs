@@ -16,9 +16,9 @@ use super::beliefs::{About, Belief, Held, Issuance, NodeState};
 use crate::drill::timeline::sentence;
 use crate::drill::{Failed, Gone, Witness};
 use crate::engine::{Cause, Engine, Fault, HostState, OwnFault, Step, StoreFault};
-use crate::oracles::World;
-use crate::oracles::bounds::Bound;
 use crate::scenario::model::{HostIx, Scenario};
+use crate::truth::bounds::Bound;
+use crate::truth::world::World;
 
 /// Changes of one counter on one host that are kept: the last ones explain the present value.
 const CHANGES_KEPT: usize = 4;

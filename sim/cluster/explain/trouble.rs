@@ -2,16 +2,18 @@
 
 use std::collections::BTreeSet;
 
+use firedrill::record::{BrokenRule, Expectation, Record};
 use firedrill_core::time::micros;
 use serde::Serialize;
 
 use super::recorder::{Moment, Picture, Recorder};
 use crate::drill::{RecordedRun, words};
-use crate::oracles::{RULES, Subsystem, subsystem_of};
+use crate::oracles::RULES;
+use crate::oracles::all::subsystem_of;
+use crate::oracles::subsystem::Subsystem;
 use crate::outcome::Failure;
 use crate::scenario::Scenario;
 use crate::scenario::model::{Fact, HostIx, Span};
-use firedrill::record::{BrokenRule, Expectation, Record};
 
 /// Most members whose records are shown.
 const SUBJECTS_MAX: usize = 2;

@@ -5,6 +5,7 @@ use std::time::Duration;
 use super::draw::Draw;
 use super::planned::{self, Planned};
 use super::{Venue, unusual};
+use crate::scenario::catalog::properties::{ClockEffect, Properties, Role};
 use crate::scenario::catalog::{action, on};
 use crate::scenario::model::{Action, Scenario, Start, Step, Target, Value};
 
@@ -14,8 +15,8 @@ pub(super) fn call(op: &str) -> Action {
 }
 
 /// Adds the calls and settings of a file that have a fixed time. Under other faults, calls can have other results.
-pub(super) fn keep_calls(drill: &mut Scenario, file: &Scenario) {
-    let is_kept = |step: &Step| matches!(step.action.verb.name, "call" | "state_folder" | "takeover");
+pub(crate) fn keep_calls(drill: &mut Scenario, file: &Scenario) {
+    let is_kept = |step: &Step| Properties::of(step.action.verb).role == Role::Workload;
     for step in file.steps.iter().filter(|step| is_kept(step) && matches!(step.start, Start::At(_))) {
         let mut step = Step { id: None, ..step.clone() };
         step.action.args.0.remove("returns");
@@ -107,8 +108,9 @@ pub(super) fn with_surroundings(drill: Scenario, venue: Venue) -> Scenario {
 
 /// An operator confirms only a clock that is right.
 fn has_right_clocks(drill: &Scenario) -> bool {
-    let moves_clock =
-        |step: &Step| step.action.verb.name.starts_with("clock_") || step.action.args.0.contains_key("wall");
+    let moves_clock = |step: &Step| {
+        Properties::of(step.action.verb).clock != ClockEffect::None || step.action.args.0.contains_key("wall")
+    };
     drill.hosts.iter().all(|host| host.wall_offset_us == 0) && !drill.steps.iter().any(moves_clock)
 }
 

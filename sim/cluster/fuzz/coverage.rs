@@ -10,8 +10,8 @@ pub use firedrill::campaign::GOALS_FROM_SEEDS;
 use serde::{Deserialize, Serialize};
 
 use super::{Mix, Venue};
-use crate::drill::reach::{EVENTS, Reach, TRACES};
 use crate::scenario::catalog::verbs;
+use crate::truth::reach::{EVENTS, Reach, TRACES};
 
 /// Drills that reached something, by its name. What no drill reached is there with 0.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,13 +52,13 @@ impl Coverage {
 
     /// Adds what other drills reached.
     pub fn merge(&mut self, other: &Self) {
-        self.change(|coverage| coverage.merge(&crate::convert(other)));
+        self.change(|coverage| coverage.merge(&crate::convert::convert(other)));
     }
 
     fn change(&mut self, change: impl FnOnce(&mut shared::Coverage)) {
-        let mut coverage = crate::convert(self);
+        let mut coverage = crate::convert::convert(self);
         change(&mut coverage);
-        *self = crate::convert(&coverage);
+        *self = crate::convert::convert(&coverage);
     }
 
     /// In how many drills this happened.

@@ -3,20 +3,21 @@
 use std::path::Path;
 
 use firedrill::backend::Source;
+use firedrill::seeds::{Seeds, Shard};
 use firedrill::steer::{self, Drills, Outline, Reached};
 
-use super::campaign::Plan;
-use super::{Mix, Tested, Venue, try_drill};
-use crate::engine::EngineKind;
+pub use super::profile::Drill;
+use super::profile::Profile;
+use super::trial::{Tested, try_drill};
+use super::{Mix, Venue};
+use crate::sabotage::Sabotage;
+use crate::scenario::engines::EngineKind;
 use crate::scenario::model::EventPattern;
 use crate::scenario::{Document, LoadOptions, NamedEngine, Report, Scenario};
 use crate::shrink::settled;
 
 /// An input costs about so many times more where it is bytes.
 const COST_OF_BYTES: u64 = 9;
-
-/// A drill, and where it runs.
-pub type Drill = (Scenario, Venue);
 
 /// The drills of a campaign that reached something new.
 pub type Corpus = steer::Corpus<Drill>;
@@ -57,7 +58,7 @@ pub(crate) fn placed(scenario: Scenario, engine: Option<NamedEngine>, mix: Mix) 
 }
 
 /// The file of a drill that a campaign of this profile keeps.
-pub(super) fn write(
+pub(crate) fn write(
     (scenario, venue): &Drill,
     tick_ms: u64,
     name: &str,
@@ -77,7 +78,7 @@ fn shares_an_address(scenario: &Scenario) -> bool {
 
 impl Tested {
     /// What it reached, if it passed.
-    pub(super) fn reached(&self) -> Option<Reached> {
+    pub(crate) fn reached(&self) -> Option<Reached> {
         let reach = &self.reach;
         self.failure.is_none().then(|| Reached {
             states: reach.events.iter().chain(&reach.traces).map(|name| (*name).to_owned()).collect(),
@@ -122,5 +123,31 @@ impl Drills for Plan {
 
     fn write(&self, drill: &Drill, name: &str, about: &str) -> String {
         write(drill, drill.1.tick_ms(), name, about, self.profile.name())
+    }
+}
+
+/// What to play.
+#[derive(Clone, Copy)]
+pub struct Plan {
+    /// Who draws the drills.
+    pub profile: &'static dyn Profile,
+    /// Where they run.
+    pub mix: Mix,
+    /// What the clusters lack, if anything.
+    pub sabotage: Option<&'static Sabotage>,
+    /// All seeds of the campaign.
+    pub seeds: Seeds,
+    /// Which of them are played here.
+    pub shard: Shard,
+    /// Threads, at least one.
+    pub jobs: usize,
+    /// Ends at the first failure.
+    pub fail_fast: bool,
+}
+
+impl Plan {
+    /// The drill that a seed stood for in a campaign with this corpus.
+    pub fn drill(&self, corpus: &Corpus, seed: u64) -> Drill {
+        corpus.drill(self, self.shard.place(self.seeds, seed), seed)
     }
 }

@@ -1,14 +1,12 @@
 //! Gives some drills of any profile unusual values: names that need escapes, and other rates and calendars.
 
-use firedrill_core::id::{ClusterName, NodeId};
 use firedrill_core::issuance::decimal::Decimal;
 
 use super::draw::Draw;
-use crate::engine::WALL_AT_START;
+use crate::scenario::engines::WALL_AT_START;
 use crate::scenario::model::Scenario;
+use crate::scenario::unusual_names::{PREFIXES, rename};
 
-/// Names are compared by their first seven bytes, and escaped twice in a frame.
-const PREFIXES: [&str; 4] = ["node-0", "eu-west-1.node.", "nœud-𝄞-", "\"\\/\t\r\u{1}\u{8}\u{c} "];
 /// The rate that profiles draw, in the units of a [`Decimal`].
 pub(super) const USUAL_RATE: u128 = 999_999_999_999;
 const RATES: [u128; 4] = [1, 1_000_000_000_000, 12_050_000_000_000, 1_234_567_890_123_456];
@@ -35,48 +33,13 @@ pub(super) fn vary(drill: &mut Scenario) {
     }
 }
 
-/// Prefixes the names of nodes and clusters, which keeps their order.
-fn rename(drill: &mut Scenario, prefix: &str) {
-    map_names(drill, |name| format!("{prefix}{name}"));
-}
-
-/// Undoes [`rename`], so that a finding has unusual names only if it needs them.
-pub(crate) fn plain_names(drill: &mut Scenario) {
-    for prefix in PREFIXES {
-        if drill.hosts.iter().all(|host| host.config.cluster_name.as_str().starts_with(prefix)) {
-            map_names(drill, |name| name.strip_prefix(prefix).unwrap_or(name).to_owned());
-        }
-    }
-}
-
-fn map_names(drill: &mut Scenario, map: impl Fn(&str) -> String) {
-    // A scenario file lists the nodes of the netting by their host names.
-    if drill.hosts.iter().any(|host| host.netting.is_some()) {
-        return;
-    }
-
-    let renamed = |id: &NodeId| NodeId::new(&map(id.as_str())).unwrap_or_else(|_| id.clone());
-
-    for host in &mut drill.hosts {
-        host.id = renamed(&host.id);
-        host.config.node_id = Some(host.id.clone());
-        if let Ok(name) = ClusterName::new(&map(host.config.cluster_name.as_str())) {
-            host.config.cluster_name = name;
-        }
-
-        for config in host.issuances_mut() {
-            config.issuer = renamed(&config.issuer);
-            config.eligible = config.eligible.iter().map(renamed).collect();
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::engine::EngineKind;
-    use crate::fuzz::{PROFILES, Venue};
+    use crate::fuzz::Venue;
+    use crate::fuzz::profiles::PROFILES;
     use crate::scenario::LoadOptions;
+    use crate::scenario::engines::EngineKind;
 
     #[test]
     fn unusual_names_survive_as_a_finding() {

@@ -3,7 +3,7 @@
 use firedrill_world::Seed;
 use serde::{Deserialize, Serialize};
 
-use crate::engine::{EngineKind, Wire};
+use crate::scenario::engines::{EngineKind, Wire};
 
 /// One in this many seeds runs on turmoil, if both engines take part.
 const TURMOIL_ONE_IN: u64 = 500;

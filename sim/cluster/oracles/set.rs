@@ -3,10 +3,14 @@
 //! Nearly every step is routine: a round, or a frame that tells nothing new. Those take a short path, from which the compiler has
 //! removed every oracle that waits for news.
 
-use super::agreement::Agreement;
-use super::sight::{Accepted, Changed, Sight, Subject};
-use super::{Broken, Oracle, Rule, Subsystem, When, World};
+use super::rule::{Oracle, Rule, When};
+use super::subsystem::Subsystem;
 use crate::scenario::model::HostIx;
+use crate::truth::agreement::Agreement;
+use crate::truth::broken::Broken;
+use crate::truth::look::{Accepted, Changed, Subject};
+use crate::truth::sight::Sight;
+use crate::truth::world::World;
 
 /// The first rule that is broken, and how.
 type Verdict = Result<(), (&'static Rule, Box<Broken>)>;
@@ -38,21 +42,21 @@ fn ask<S: Subject>(oracle: &mut impl Oracle, sight: &Sight<'_, S>) -> Result<(),
 }
 
 macro_rules! oracles {
-    ($($subsystem:ident $module:ident :: $oracle:ident),* $(,)?) => {
+    ($($folder:ident :: $module:ident :: $oracle:ident),* $(,)?) => {
         /// The rule of every oracle of nodes, safety first, in the order they are asked.
-        pub(super) const NODE_RULES: &[(Subsystem, Rule)] = &[$((Subsystem::$subsystem, super::$module::$oracle::RULE)),*];
+        pub(super) const NODE_RULES: &[(Subsystem, Rule)] = &[$((super::$folder::SUBSYSTEM, super::$folder::$module::$oracle::RULE)),*];
 
         /// Each oracle, unless it is turned off.
         #[derive(Debug)]
-        pub(super) struct Set { $($module: Option<super::$module::$oracle>),* }
+        pub(super) struct Set { $($module: Option<super::$folder::$module::$oracle>),* }
 
         impl Set {
             pub(super) fn new(world: &World) -> Self {
-                Self { $($module: Some(super::$module::$oracle::new(world))),* }
+                Self { $($module: Some(super::$folder::$module::$oracle::new(world))),* }
             }
 
             pub(super) fn turn_off(&mut self, name: &str) {
-                $(if name == super::$module::$oracle::RULE.name {
+                $(if name == super::$folder::$module::$oracle::RULE.name {
                     self.$module = None;
                 })*
             }
@@ -62,7 +66,7 @@ macro_rules! oracles {
                 let Changed { active, document, issuance, .. } = sight.changed;
                 let connections = sight.look.connections.is_some();
                 $(
-                    let when = super::$module::$oracle::WHEN;
+                    let when = super::$folder::$module::$oracle::WHEN;
                     let is_shown = match when {
                         When::Always => true,
                         When::News => news,
@@ -73,7 +77,7 @@ macro_rules! oracles {
                     };
                     if is_shown && let Some(oracle) = &mut self.$module {
                         let verdict = if matches!(when, When::Always) { oracle.after(sight) } else { ask(oracle, sight) };
-                        verdict.map_err(|broken| (&super::$module::$oracle::RULE, broken))?;
+                        verdict.map_err(|broken| (&super::$folder::$module::$oracle::RULE, broken))?;
                     }
                 )*
                 Ok(())
@@ -82,7 +86,7 @@ macro_rules! oracles {
             #[inline(always)]
             fn accepted<S: Subject>(&mut self, sight: &Sight<'_, S>, frame: Accepted) -> Verdict {
                 $(if let Some(oracle) = &mut self.$module {
-                    oracle.accepted(sight, frame).map_err(|broken| (&super::$module::$oracle::RULE, broken))?;
+                    oracle.accepted(sight, frame).map_err(|broken| (&super::$folder::$module::$oracle::RULE, broken))?;
                 })*
                 Ok(())
             }
@@ -95,7 +99,7 @@ macro_rules! oracles {
 
             pub(super) fn at_end(&mut self, world: &World, nodes: &Agreement) -> Verdict {
                 $(if let Some(oracle) = &mut self.$module {
-                    oracle.at_end(world, nodes).map_err(|broken| (&super::$module::$oracle::RULE, broken))?;
+                    oracle.at_end(world, nodes).map_err(|broken| (&super::$folder::$module::$oracle::RULE, broken))?;
                 })*
                 Ok(())
             }
@@ -104,74 +108,74 @@ macro_rules! oracles {
 }
 
 oracles! {
-    Node no_alarm::NoAlarm,
-    Node progress::Progress,
-    Counters counter_monotonic::CounterMonotonic,
-    Counters counter_bounded::CounterBounded,
-    Counters cell_single_writer::CellSingleWriter,
-    Gossip view_no_down::ViewNoDown,
-    Gossip dead_leaves_view::DeadLeavesView,
-    Gossip tables_bounded::TablesBounded,
-    Gossip incarnation_rises::IncarnationRises,
-    Gossip records_monotone::RecordsMonotone,
-    Gossip left_by_own_word::LeftByOwnWord,
-    Gossip late_round::LateRound,
-    Gossip silent_buried::SilentBuried,
-    Gossip rounds_paced::RoundsPaced,
-    Gossip idle_gossip_bounded::IdleGossipBounded,
-    Gossip no_false_suspicion::NoFalseSuspicion,
-    Gossip seq_monotone::SeqMonotone,
-    Gossip frame_cap::FrameCap,
-    Gossip frames_authentic::FramesAuthentic,
-    Gossip refused_unread::RefusedUnread,
-    Gossip no_false_replay::NoFalseReplay,
-    Gossip silence_alone::SilenceAlone,
-    Gossip farewell_heard::FarewellHeard,
-    Gossip tombstones_kept::TombstonesKept,
-    Gossip incarnation_from_clock::IncarnationFromClock,
-    Gossip refutation_told::RefutationTold,
-    Gossip duplicate_told::DuplicateTold,
-    Counters cell_follows_boot::CellFollowsBoot,
-    Gossip folded_when_told::FoldedWhenTold,
-    Gossip nudges_spaced::NudgesSpaced,
-    Gossip unheard_redialled::UnheardRedialled,
-    Gossip dials_paced::DialsPaced,
-    Gossip farewell_first::FarewellFirst,
-    Gossip departs_in_time::DepartsInTime,
-    Gossip strangers_make_room::StrangersMakeRoom,
-    Gossip idle_closed::IdleClosed,
-    Gossip strikes_close::StrikesClose,
-    Issuance seals_above_tip::SealsAboveTip,
-    Issuance seals_one_by_one::SealsOneByOne,
-    Issuance sealed_by_issuer::SealedByIssuer,
-    Issuance holder_is_issuer::HolderIsIssuer,
-    Issuance seals_caught_up::SealsCaughtUp,
-    Issuance begins_complete::BeginsComplete,
-    Issuance seals_by_sane_clock::SealsBySaneClock,
-    Issuance only_future_aside::OnlyFutureAside,
-    Issuance tip_in_time::TipInTime,
-    Issuance numbers_once::NumbersOnce,
-    Issuance one_row_a_window::OneRowAWindow,
-    Issuance fold_exact::FoldExact,
-    Issuance durable_first::DurableFirst,
-    Issuance promoted_in_silence::PromotedInSilence,
-    Issuance no_idle_takeover::NoIdleTakeover,
-    Issuance promoted_by_rule::PromotedByRule,
-    Issuance decided_by_answers::DecidedByAnswers,
-    Issuance promotions_lapse::PromotionsLapse,
-    Issuance unable_asks_nothing::UnableAsksNothing,
-    Issuance outvoted_seals_nothing::OutvotedSealsNothing,
-    Issuance calendars_apart::CalendarsApart,
-    Issuance fence_excludes::FenceExcludes,
-    Issuance epochs_once::EpochsOnce,
-    Issuance supply_bounded::SupplyBounded,
-    Issuance audit_exact::AuditExact,
-    Gossip views_agree::ViewsAgree,
-    Gossip documents_agree::DocumentsAgree,
-    Counters counters_exact::CountersExact,
-    Issuance leases_agree::LeasesAgree,
-    Issuance spines_agree::SpinesAgree,
-    Issuance issuer_seals::IssuerSeals,
+    node::no_alarm::NoAlarm,
+    node::progress::Progress,
+    counters::counter_monotonic::CounterMonotonic,
+    counters::counter_bounded::CounterBounded,
+    counters::cell_single_writer::CellSingleWriter,
+    gossip::view_no_down::ViewNoDown,
+    gossip::dead_leaves_view::DeadLeavesView,
+    gossip::tables_bounded::TablesBounded,
+    gossip::incarnation_rises::IncarnationRises,
+    gossip::records_monotone::RecordsMonotone,
+    gossip::left_by_own_word::LeftByOwnWord,
+    gossip::late_round::LateRound,
+    gossip::silent_buried::SilentBuried,
+    gossip::rounds_paced::RoundsPaced,
+    gossip::idle_gossip_bounded::IdleGossipBounded,
+    gossip::no_false_suspicion::NoFalseSuspicion,
+    gossip::seq_monotone::SeqMonotone,
+    gossip::frame_cap::FrameCap,
+    gossip::frames_authentic::FramesAuthentic,
+    gossip::refused_unread::RefusedUnread,
+    gossip::no_false_replay::NoFalseReplay,
+    gossip::silence_alone::SilenceAlone,
+    gossip::farewell_heard::FarewellHeard,
+    gossip::tombstones_kept::TombstonesKept,
+    gossip::incarnation_from_clock::IncarnationFromClock,
+    gossip::refutation_told::RefutationTold,
+    gossip::duplicate_told::DuplicateTold,
+    counters::cell_follows_boot::CellFollowsBoot,
+    gossip::folded_when_told::FoldedWhenTold,
+    gossip::nudges_spaced::NudgesSpaced,
+    gossip::unheard_redialled::UnheardRedialled,
+    gossip::dials_paced::DialsPaced,
+    gossip::farewell_first::FarewellFirst,
+    gossip::departs_in_time::DepartsInTime,
+    gossip::strangers_make_room::StrangersMakeRoom,
+    gossip::idle_closed::IdleClosed,
+    gossip::strikes_close::StrikesClose,
+    issuance::seals_above_tip::SealsAboveTip,
+    issuance::seals_one_by_one::SealsOneByOne,
+    issuance::sealed_by_issuer::SealedByIssuer,
+    issuance::holder_is_issuer::HolderIsIssuer,
+    issuance::seals_caught_up::SealsCaughtUp,
+    issuance::begins_complete::BeginsComplete,
+    issuance::seals_by_sane_clock::SealsBySaneClock,
+    issuance::only_future_aside::OnlyFutureAside,
+    issuance::tip_in_time::TipInTime,
+    issuance::numbers_once::NumbersOnce,
+    issuance::one_row_a_window::OneRowAWindow,
+    issuance::fold_exact::FoldExact,
+    issuance::durable_first::DurableFirst,
+    issuance::promoted_in_silence::PromotedInSilence,
+    issuance::no_idle_takeover::NoIdleTakeover,
+    issuance::promoted_by_rule::PromotedByRule,
+    issuance::decided_by_answers::DecidedByAnswers,
+    issuance::promotions_lapse::PromotionsLapse,
+    issuance::unable_asks_nothing::UnableAsksNothing,
+    issuance::outvoted_seals_nothing::OutvotedSealsNothing,
+    issuance::calendars_apart::CalendarsApart,
+    issuance::fence_excludes::FenceExcludes,
+    issuance::epochs_once::EpochsOnce,
+    issuance::supply_bounded::SupplyBounded,
+    issuance::audit_exact::AuditExact,
+    gossip::views_agree::ViewsAgree,
+    gossip::documents_agree::DocumentsAgree,
+    counters::counters_exact::CountersExact,
+    issuance::leases_agree::LeasesAgree,
+    issuance::spines_agree::SpinesAgree,
+    issuance::issuer_seals::IssuerSeals,
 }
 
 #[cfg(test)]

@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use firedrill::outcome::Violation;
 use firedrill_core::config::{Fencing, IssuanceConfig};
 use firedrill_core::endpoint::{LinkSizes, LinkStates};
 use firedrill_core::facts::Facts;
@@ -24,27 +25,28 @@ use firedrill_core::time::{Instant, Now, WallTime};
 use firedrill_core::wire::Header;
 use firedrill_core::wire::message::{Addr, Document, MemberRecord, RecordStatus};
 
-use super::agreement::Agreement;
-use super::sight::{Connections, Look, Subject};
-use super::world::{HostFacts, World};
-use super::{Oracles, violation};
-use crate::engine::{Cause, WALL_AT_START};
-use crate::outcome::Violation;
+use super::all::Oracles;
+use super::rule::violation;
+use crate::engine::Cause;
 use crate::sabotage::{find, rules_of};
+use crate::scenario::engines::WALL_AT_START;
 use crate::scenario::model::{HostIx, LinkSpec};
+use crate::truth::agreement::Agreement;
+use crate::truth::look::{Connections, Look, Subject};
+use crate::truth::world::{HostFacts, World};
 
 type Verdict = Result<(), Box<Violation>>;
 
-pub(super) fn ms(ms: u64) -> Instant {
+pub(crate) fn ms(ms: u64) -> Instant {
     Instant::from_micros(ms * 1000)
 }
 
-pub(super) fn node_id(name: &str) -> NodeId {
+pub(crate) fn node_id(name: &str) -> NodeId {
     NodeId::new(name).unwrap()
 }
 
 /// A host with P = 500 ms and S = 2.5 s.
-pub(super) fn facts(name: &str) -> HostFacts {
+pub(crate) fn facts(name: &str) -> HostFacts {
     let timing = Timing::of(Duration::from_millis(500), Duration::from_millis(2500));
     let addr = SocketAddr::from(([192, 168, 0, 1], 7946));
     HostFacts {
@@ -59,7 +61,7 @@ pub(super) fn facts(name: &str) -> HostFacts {
 }
 
 /// 1 to 20 ms, nothing lost.
-pub(super) const fn calm_net() -> LinkSpec {
+pub(crate) const fn calm_net() -> LinkSpec {
     LinkSpec {
         latency_min: Duration::from_millis(1),
         latency_max: Duration::from_millis(20),
@@ -93,12 +95,12 @@ fn issuance() -> IssuanceConfig {
 }
 
 /// An issuance with these rows on its disk, as a node finds it at boot.
-pub(super) fn mint(name: &str, rows: Vec<Stamped>) -> Issuance {
+pub(crate) fn mint(name: &str, rows: Vec<Stamped>) -> Issuance {
     mint_without(name, rows, None)
 }
 
 /// The same, of a node without this guard.
-pub(super) fn mint_without(name: &str, rows: Vec<Stamped>, guard: Option<&str>) -> Issuance {
+pub(crate) fn mint_without(name: &str, rows: Vec<Stamped>, guard: Option<&str>) -> Issuance {
     let rules = rules_of(guard.and_then(find));
     let at = Now { instant: Instant::ZERO, wall: WallTime::from_unix_ms(60_000) };
     let recovered = Recovered { rows, ..Recovered::default() };
@@ -106,7 +108,7 @@ pub(super) fn mint_without(name: &str, rows: Vec<Stamped>, guard: Option<&str>) 
 }
 
 /// A row of the usual rate.
-pub(super) fn row(from_window: u64, window: u64, elapsed: u64, epoch: u64, holder: &str) -> Row {
+pub(crate) fn row(from_window: u64, window: u64, elapsed: u64, epoch: u64, holder: &str) -> Row {
     Row::new(Fields {
         window: Window(window),
         from_window: Window(from_window),
@@ -119,45 +121,45 @@ pub(super) fn row(from_window: u64, window: u64, elapsed: u64, epoch: u64, holde
     .unwrap()
 }
 
-pub(super) fn stamped(origin: &str, seq: u64, row: Row) -> Stamped {
+pub(crate) fn stamped(origin: &str, seq: u64, row: Row) -> Stamped {
     Stamped::one(origin.parse().unwrap(), Seq(seq), Arc::new(row))
 }
 
-pub(super) fn sealing(window: u64, epoch: u64) -> Event {
+pub(crate) fn sealing(window: u64, epoch: u64) -> Event {
     Event::Issuance(IssuanceEvent::Sealing { window: Window(window), elapsed: 1, epoch: Some(Epoch(epoch)) })
 }
 
-pub(super) fn sealed(window: u64, epoch: u64) -> Event {
+pub(crate) fn sealed(window: u64, epoch: u64) -> Event {
     let (window, from_window) = (Window(window), Window(window - 1));
     let epoch = Some(Epoch(epoch));
     Event::Issuance(IssuanceEvent::Sealed { window, from_window, elapsed: 1, epoch, duplicate: false })
 }
 
-pub(super) fn promoted(epoch: u64) -> Event {
+pub(crate) fn promoted(epoch: u64) -> Event {
     Event::Issuance(IssuanceEvent::Promoted { epoch: Epoch(epoch) })
 }
 
 /// Stands in for a node; every field may be set to anything.
 #[derive(Debug, Clone)]
-pub(super) struct Puppet {
-    pub(super) id: NodeId,
-    pub(super) incarnation: Incarnation,
-    pub(super) cell_incarnation: Incarnation,
-    pub(super) document: Document,
-    pub(super) document_version: u64,
-    pub(super) view: BTreeMap<NodeId, MemberStatus>,
-    pub(super) view_version: u64,
-    pub(super) sizes: TableSizes,
-    pub(super) metrics: Metrics,
-    pub(super) cluster: ClusterName,
-    pub(super) next_seq: Seq,
-    pub(super) payloads_read: u64,
-    pub(super) departed: bool,
-    pub(super) issuance: Option<Issuance>,
+pub(crate) struct Puppet {
+    pub(crate) id: NodeId,
+    pub(crate) incarnation: Incarnation,
+    pub(crate) cell_incarnation: Incarnation,
+    pub(crate) document: Document,
+    pub(crate) document_version: u64,
+    pub(crate) view: BTreeMap<NodeId, MemberStatus>,
+    pub(crate) view_version: u64,
+    pub(crate) sizes: TableSizes,
+    pub(crate) metrics: Metrics,
+    pub(crate) cluster: ClusterName,
+    pub(crate) next_seq: Seq,
+    pub(crate) payloads_read: u64,
+    pub(crate) departed: bool,
+    pub(crate) issuance: Option<Issuance>,
     /// What an increment adds beyond what it was asked for.
-    pub(super) extra: u64,
+    pub(crate) extra: u64,
     /// The value that callers read of every counter.
-    pub(super) counter_shown: Option<u64>,
+    pub(crate) counter_shown: Option<u64>,
 }
 
 impl Puppet {
@@ -182,18 +184,18 @@ impl Puppet {
         }
     }
 
-    pub(super) fn show(&mut self, name: &str) {
+    pub(crate) fn show(&mut self, name: &str) {
         if self.view.insert(node_id(name), MemberStatus::Alive).is_none() {
             self.view_version += 1;
         }
     }
 
-    pub(super) fn hide(&mut self, name: &str) {
+    pub(crate) fn hide(&mut self, name: &str) {
         self.view.remove(&node_id(name));
         self.view_version += 1;
     }
 
-    pub(super) fn set_record(&mut self, name: &str, incarnation: u64, status: RecordStatus) {
+    pub(crate) fn set_record(&mut self, name: &str, incarnation: u64, status: RecordStatus) {
         let record = MemberRecord {
             addr: Addr::default(),
             incarnation: Incarnation(incarnation),
@@ -204,7 +206,7 @@ impl Puppet {
         self.document_version += 1;
     }
 
-    pub(super) fn drop_record(&mut self, name: &str) {
+    pub(crate) fn drop_record(&mut self, name: &str) {
         self.document.members.remove(&node_id(name));
         self.document_version += 1;
     }
@@ -265,9 +267,9 @@ impl Subject for Puppet {
 
 /// Stands in for the connections around a node.
 #[derive(Debug, Clone, Default)]
-pub(super) struct Wires {
-    pub(super) states: LinkStates,
-    pub(super) dials: BTreeMap<SocketAddr, u64>,
+pub(crate) struct Wires {
+    pub(crate) states: LinkStates,
+    pub(crate) dials: BTreeMap<SocketAddr, u64>,
 }
 
 impl Connections for Wires {
@@ -284,15 +286,15 @@ const TRUSTED: &[&str] = &["frames_authentic", "incarnation_from_clock"];
 
 /// Puppets, the truth about them, and all oracles. Times are milliseconds; every clock is true.
 #[derive(Debug)]
-pub(super) struct Bench {
-    pub(super) world: World,
-    pub(super) nodes: Vec<Puppet>,
-    pub(super) links: LinkSizes,
-    pub(super) wires: Wires,
+pub(crate) struct Bench {
+    pub(crate) world: World,
+    pub(crate) nodes: Vec<Puppet>,
+    pub(crate) links: LinkSizes,
+    pub(crate) wires: Wires,
     /// Frames and bytes of the next steps.
-    pub(super) sent: (u64, u64),
+    pub(crate) sent: (u64, u64),
     /// What every wall clock showed at 0 ms.
-    pub(super) wall_ms: i64,
+    pub(crate) wall_ms: i64,
     oracles: Oracles,
     boots: Vec<u32>,
 }
@@ -301,17 +303,17 @@ impl Bench {
     /// Hosts of these names, booted at 0 ms on a calm net, at incarnations 1000, 1001, ….
     ///
     /// Their frames and clocks are taken on trust: see [`Bench::strict`].
-    pub(super) fn new(names: &[&str]) -> Self {
+    pub(crate) fn new(names: &[&str]) -> Self {
         Self::with(names, calm_net(), false)
     }
 
     /// As [`Bench::new`], with the oracles that want frames to have been sent and incarnations to be a clock's.
-    pub(super) fn strict(names: &[&str]) -> Self {
+    pub(crate) fn strict(names: &[&str]) -> Self {
         Self::build(names.iter().map(|name| facts(name)).collect(), calm_net(), false, &[])
     }
 
     /// As [`Bench::new`], with hosts that `configure` sets up to issue.
-    pub(super) fn configured(names: &[&str], configure: impl Fn(&str, &mut IssuanceConfig)) -> Self {
+    pub(crate) fn configured(names: &[&str], configure: impl Fn(&str, &mut IssuanceConfig)) -> Self {
         let configured = |name: &&str| {
             let mut facts = facts(name);
             facts.issuance.iter_mut().for_each(|issuance| configure(name, issuance));
@@ -320,7 +322,7 @@ impl Bench {
         Self::build(names.iter().map(configured).collect(), calm_net(), false, TRUSTED)
     }
 
-    pub(super) fn with(names: &[&str], net: LinkSpec, reuse_allowed: bool) -> Self {
+    pub(crate) fn with(names: &[&str], net: LinkSpec, reuse_allowed: bool) -> Self {
         Self::build(names.iter().map(|name| facts(name)).collect(), net, reuse_allowed, TRUSTED)
     }
 
@@ -349,26 +351,26 @@ impl Bench {
         bench
     }
 
-    pub(super) fn turn_off(&mut self, name: &str) {
+    pub(crate) fn turn_off(&mut self, name: &str) {
         self.oracles.set.turn_off(name);
     }
 
     /// A host's disk has these rows durable from now on.
-    pub(super) fn take(&mut self, host: usize, at: u64, issuance: Issuance) -> Verdict {
+    pub(crate) fn take(&mut self, host: usize, at: u64, issuance: Issuance) -> Verdict {
         self.nodes[host].issuance = Some(issuance);
         self.disk(host, at, Written::Durable)
     }
 
-    pub(super) fn turn_off_all(&mut self, names: &[&str]) {
+    pub(crate) fn turn_off_all(&mut self, names: &[&str]) {
         names.iter().for_each(|name| self.turn_off(name));
     }
 
-    pub(super) fn boot(&mut self, host: usize, at: u64, incarnation: u64) -> Verdict {
+    pub(crate) fn boot(&mut self, host: usize, at: u64, incarnation: u64) -> Verdict {
         self.boot_with(host, at, incarnation, None)
     }
 
     /// A boot that finds this issuance.
-    pub(super) fn boot_with(
+    pub(crate) fn boot_with(
         &mut self,
         host: usize,
         at: u64,
@@ -382,49 +384,49 @@ impl Bench {
         self.judge(host, at, Cause::Boot, &[], &[])
     }
 
-    pub(super) fn kill(&mut self, host: usize, at: u64) {
+    pub(crate) fn kill(&mut self, host: usize, at: u64) {
         self.world.went_down(ms(at), HostIx(host), false);
         self.oracles.down(&self.world, HostIx(host));
     }
 
-    pub(super) fn leave(&mut self, host: usize, at: u64) {
+    pub(crate) fn leave(&mut self, host: usize, at: u64) {
         self.world.went_down(ms(at), HostIx(host), true);
         self.oracles.down(&self.world, HostIx(host));
     }
 
-    pub(super) fn wake(&mut self, host: usize, at: u64) -> Verdict {
+    pub(crate) fn wake(&mut self, host: usize, at: u64) -> Verdict {
         self.judge(host, at, Cause::Wake, &[], &[])
     }
 
-    pub(super) fn events(&mut self, host: usize, at: u64, events: &[Event]) -> Verdict {
+    pub(crate) fn events(&mut self, host: usize, at: u64, events: &[Event]) -> Verdict {
         self.judge(host, at, Cause::Wire, events, &[])
     }
 
     /// The disk answers.
-    pub(super) fn disk(&mut self, host: usize, at: u64, written: Written) -> Verdict {
+    pub(crate) fn disk(&mut self, host: usize, at: u64, written: Written) -> Verdict {
         self.disk_with(host, at, written, &[])
     }
 
     /// The disk answers, with these events.
-    pub(super) fn disk_with(&mut self, host: usize, at: u64, written: Written, events: &[Event]) -> Verdict {
+    pub(crate) fn disk_with(&mut self, host: usize, at: u64, written: Written, events: &[Event]) -> Verdict {
         self.judge(host, at, Cause::Disk(written), events, &[])
     }
 
     /// A command is handled, with these events.
-    pub(super) fn command(&mut self, host: usize, at: u64, command: &Command, events: &[Event]) -> Verdict {
+    pub(crate) fn command(&mut self, host: usize, at: u64, command: &Command, events: &[Event]) -> Verdict {
         self.judge(host, at, Cause::Command(command), events, &[])
     }
 
     /// A frame with this head arrives on the fast wire, with these events.
-    pub(super) fn frame(&mut self, host: usize, at: u64, header: &Header, events: &[Event]) -> Verdict {
+    pub(crate) fn frame(&mut self, host: usize, at: u64, header: &Header, events: &[Event]) -> Verdict {
         self.judge(host, at, Cause::Frame(header), events, &[])
     }
 
-    pub(super) fn alarm(&mut self, host: usize, at: u64, alarm: &Alarm) -> Verdict {
+    pub(crate) fn alarm(&mut self, host: usize, at: u64, alarm: &Alarm) -> Verdict {
         self.judge(host, at, Cause::Wake, &[], std::slice::from_ref(alarm))
     }
 
-    pub(super) fn increment(&mut self, host: usize, at: u64, counter: &str, by: u64) -> Verdict {
+    pub(crate) fn increment(&mut self, host: usize, at: u64, counter: &str, by: u64) -> Verdict {
         let counter = CounterName::new(counter).unwrap();
         let node = &mut self.nodes[host];
         let cell = Cell { node: node.id.clone(), incarnation: node.cell_incarnation };
@@ -438,20 +440,20 @@ impl Bench {
     }
 
     /// Sets a cell of the host of that name, as `host` holds it.
-    pub(super) fn set_cell(&mut self, host: usize, counter: &str, writer: &str, value: u64) {
+    pub(crate) fn set_cell(&mut self, host: usize, counter: &str, writer: &str, value: u64) {
         let writer = self.nodes.iter().find(|node| node.id.as_str() == writer).unwrap();
         let cell = Cell { node: writer.id.clone(), incarnation: writer.cell_incarnation };
         self.nodes[host].set_cell(&CounterName::new(counter).unwrap(), cell, value);
     }
 
     /// The event of a frame of that host at its present incarnation.
-    pub(super) fn accepted(&self, from: usize, seq: u64) -> Event {
+    pub(crate) fn accepted(&self, from: usize, seq: u64) -> Event {
         let sender = &self.nodes[from];
         Event::Accepted { sender: sender.id.clone(), incarnation: sender.incarnation, seq: Seq(seq) }
     }
 
     /// A frame arrives; its sender is recorded alive and enters the view.
-    pub(super) fn hear(&mut self, host: usize, at: u64, from: usize, seq: u64) -> Verdict {
+    pub(crate) fn hear(&mut self, host: usize, at: u64, from: usize, seq: u64) -> Verdict {
         let Incarnation(incarnation) = self.nodes[from].incarnation;
         let name = self.nodes[from].id.clone();
         self.nodes[host].set_record(name.as_str(), incarnation, RecordStatus::Alive);
@@ -460,13 +462,13 @@ impl Bench {
     }
 
     /// A frame arrives and changes nothing.
-    pub(super) fn hear_only(&mut self, host: usize, at: u64, from: usize, seq: u64) -> Verdict {
+    pub(crate) fn hear_only(&mut self, host: usize, at: u64, from: usize, seq: u64) -> Verdict {
         let accepted = self.accepted(from, seq);
         self.events(host, at, &[accepted])
     }
 
     /// Everybody hears everybody at 1 ms and knows every record.
-    pub(super) fn converge(&mut self) {
+    pub(crate) fn converge(&mut self) {
         for host in 0..self.nodes.len() {
             let Incarnation(own) = self.nodes[host].incarnation;
             let name = self.nodes[host].id.clone();
@@ -477,7 +479,7 @@ impl Bench {
         }
     }
 
-    pub(super) fn read_into(&self, agreement: &mut Agreement) {
+    pub(crate) fn read_into(&self, agreement: &mut Agreement) {
         for (position, node) in self.nodes.iter().enumerate() {
             let host = self.world.host(HostIx(position));
             match host.running().filter(|_| host.paused_since.is_none()) {
@@ -488,7 +490,7 @@ impl Bench {
     }
 
     /// The full sweep and the liveness oracles, as [`Oracles::at_end`] runs them over real nodes.
-    pub(super) fn at_end(&mut self) -> Verdict {
+    pub(crate) fn at_end(&mut self) -> Verdict {
         for host in 0..self.nodes.len() {
             if self.world.host(HostIx(host)).running().is_some() {
                 self.oracles.sweep(&self.world, HostIx(host), &self.nodes[host])?;

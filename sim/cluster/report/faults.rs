@@ -5,11 +5,12 @@
 
 use std::collections::BTreeSet;
 
+use firedrill::page::trace::Span;
 use firedrill::scenario::{Action, StepIx};
 use firedrill_world::Sieve;
 
-use super::trace::Span;
 use crate::engine::{Fault, OwnFault, StoreFault};
+use crate::scenario::catalog::properties::{Properties, Role};
 use crate::scenario::model::{DiskHealth, HostIx, Scenario, StoreSpec};
 
 /// Something that a fault changes, and another changes back.
@@ -123,7 +124,7 @@ impl Faults {
         };
         // A fault that only ends another one is shown where that one ends.
         let ends = |span: &Span| {
-            span.momentary && matches!(span.verb.as_str(), "heal" | "release" | "resume" | "resume_issuance")
+            span.momentary && Properties::named(&span.verb).is_some_and(|row| row.role == Role::EndsFault)
         };
         self.acts.into_iter().map(close).filter(|span| !ends(span)).collect()
     }

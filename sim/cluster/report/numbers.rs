@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use firedrill::page::trace::{Chart, Fate, Message, Series};
 use firedrill_core::id::CounterName;
 use firedrill_core::io::Event;
 use firedrill_core::issuance::event::IssuanceEvent;
@@ -12,7 +13,6 @@ use firedrill_core::netting::store::Balance;
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::time::micros;
 
-use super::trace::{Chart, Fate, Message, Series};
 use crate::engine::Step;
 use crate::scenario::model::Scenario;
 

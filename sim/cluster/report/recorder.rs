@@ -2,10 +2,10 @@
 //!
 //! A node's beliefs are read again only if one of its versions has changed.
 
-use super::kinds::{lane, mark, matters, state};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use firedrill::page::trace::{Band, Fate, Lane, Mark, Message, Request, Trace};
 use firedrill::scenario::{Action, StepIx};
 use firedrill_core::io::{Command, Event};
 use firedrill_core::issuance::seal::Role;
@@ -13,16 +13,17 @@ use firedrill_core::node::{MemberStatus, Node};
 use firedrill_core::time::Instant;
 
 use super::faults::Faults;
+use super::kinds::{lane, mark, matters, state};
 use super::marks;
 use super::numbers::Numbers;
 use super::sessions::Sessions;
-use super::trace::{Band, Fate, Lane, Mark, Message, Request, Trace};
 use crate::drill::timeline::went_down;
 use crate::drill::{Gone, Witness, words};
 use crate::engine::traffic::FrameKind;
-use crate::engine::{Cause, Fault, Loss, OwnFault, Passage, Step, StoreFault, Transaction, WALL_AT_START};
-use crate::oracles::bounds::Bound;
+use crate::engine::{Cause, Fault, Loss, OwnFault, Passage, Step, StoreFault, Transaction};
+use crate::scenario::engines::WALL_AT_START;
 use crate::scenario::model::{HostIx, Scenario, StoreState};
+use crate::truth::bounds::Bound;
 
 /// Wall clocks are recorded if their error has changed by this much, in microseconds.
 const CLOCK_STEP_US: u64 = 1_000;

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeMap;
 
+use firedrill::page::trace::Session;
 use firedrill_core::netting::names::SessionId;
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::netting::store::{Answer, Phase, Request};
 
-use super::trace::Session;
 use crate::engine::Transaction;
 
 /// Sessions so far, by name, and in the order of their openings.

@@ -5,7 +5,7 @@ use firedrill_core::netting::machine::{Call, NettingInput, NettingOutput};
 use firedrill_core::netting::store::Answer;
 use firedrill_core::rules::Rules;
 
-use super::{Sabotage, Store, shown_in};
+use super::row::{Sabotage, Store, shown_in};
 
 const CALLERS: Sabotage = Sabotage {
     drill: "make every kind of call",

@@ -6,7 +6,7 @@ use firedrill_core::issuance::machine::Recovered;
 use firedrill_core::issuance::seal::{self, SealView};
 use firedrill_core::rules::Rules;
 
-use super::{Sabotage, shown_in};
+use super::row::{Sabotage, shown_in};
 
 /// What the entries have in common.
 const FENCING: Sabotage = Sabotage::of("fencing");

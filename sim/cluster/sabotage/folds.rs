@@ -1,6 +1,6 @@
 //! Guards of folding. The core turns them off by name.
 
-use super::{Sabotage, shown_in};
+use super::row::{Sabotage, shown_in};
 
 const GOSSIP: Sabotage = Sabotage::of("gossip");
 

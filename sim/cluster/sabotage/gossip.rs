@@ -5,12 +5,11 @@ use firedrill_core::limits::{Patience, Timing};
 use firedrill_core::node::{Freshness, Node};
 use firedrill_core::rules::{Places, Rules, Teller, Turn};
 use firedrill_core::time::Duration;
-use firedrill_core::wire::Reject;
-use firedrill_core::wire::envelope;
 use firedrill_core::wire::message::{MemberRecord, RecordStatus};
+use firedrill_core::wire::{Reject, envelope};
 
 use super::frames::{claimed, cluster_of, open_as_any_boot};
-use super::{Sabotage, nobody, shown_in, shown_on_bytes};
+use super::row::{Sabotage, nobody, shown_in, shown_on_bytes};
 
 /// What the entries have in common.
 const GOSSIP: Sabotage = Sabotage::of("gossip");

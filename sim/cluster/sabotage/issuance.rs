@@ -14,7 +14,7 @@ use firedrill_core::issuance::spine::{Entry, Spine, Stream};
 use firedrill_core::rules::Rules;
 use firedrill_core::time::{Duration, WallTime};
 
-use super::{Sabotage, nobody, shown_in};
+use super::row::{Sabotage, nobody, shown_in};
 
 /// What the entries have in common.
 const ISSUANCE: Sabotage = Sabotage::of("issuance");

@@ -7,7 +7,7 @@ use firedrill_core::rules::Rules;
 use firedrill_core::time::Duration;
 use firedrill_core::wire::Reject;
 
-use super::{Sabotage, shown_in, shown_on_bytes};
+use super::row::{Sabotage, shown_in, shown_on_bytes};
 
 /// What the entries have in common.
 const GOSSIP: Sabotage = Sabotage::of("gossip");

@@ -17,7 +17,7 @@ use firedrill_core::time::{Duration, Instant};
 use super::ledger::{
     balance, believing, careless, crowded, plan, remembered, set_phase, unchained, unfounded,
 };
-use super::{Sabotage, Store, shown_in};
+use super::row::{Sabotage, Store, shown_in};
 
 /// What the entries have in common.
 const NETTING: Sabotage = Sabotage::of("netting");

@@ -3,8 +3,8 @@
 use firedrill_core::netting::takeover::{Heartbeat, NodeList, Roster};
 use firedrill_core::time::WallTime;
 
-use super::{Sabotage, shown_in};
-use crate::engine::api::TAKEOVER_AFTER;
+use super::row::{Sabotage, shown_in};
+use crate::scenario::engines::TAKEOVER_AFTER;
 
 const TAKEOVER: Sabotage = Sabotage { caught_by: &["reference_model"], ..Sabotage::of("takeover") };
 

@@ -3,8 +3,8 @@
 use firedrill::file::{Fields, Problems};
 use firedrill::scenario::{Demands, FuzzOptions};
 
+use super::engines::EngineKind;
 use super::model::Scenario;
-use crate::engine::EngineKind;
 
 /// The tick of campaigns, and so the longest that the oracles are tested with.
 const TICK_MS_MAX: u64 = 10;

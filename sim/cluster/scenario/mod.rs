@@ -36,6 +36,7 @@
 mod bounds;
 pub mod catalog;
 mod document;
+pub(crate) mod engines;
 mod facts;
 pub(crate) mod faults;
 mod folding;
@@ -54,6 +55,7 @@ mod scope;
 mod sense;
 mod terms;
 pub(crate) mod unobserved;
+pub(crate) mod unusual_names;
 mod write;
 
 use std::path::Path;

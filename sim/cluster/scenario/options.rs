@@ -1,6 +1,6 @@
 //! The engine and the oracles that a scenario is checked against.
 
-use crate::engine::{EngineKind, Wire};
+use super::engines::{EngineKind, Wire};
 
 /// What a scenario is read for.
 #[derive(Debug, Clone, Copy)]

@@ -1,28 +1,23 @@
 //! From the merged document to a checked [`Scenario`]: the order of reading, and what spans several parts.
 
-use firedrill::file::{self, Fields, Files, Key, Problems, Report, Table, Value, suggestion, values::words};
-use firedrill::scenario::{Header, HeaderScope, Names, expects, ids, net, steps, within_limit};
 use std::time::Duration;
 
+use firedrill::file::{self, Fields, Files, Key, Problems, Report, Table, Value, suggestion, values::words};
+use firedrill::scenario::{Header, HeaderScope, Names, expects, ids, net, steps, within_limit};
 use firedrill_core::id::CounterName;
 use toml::de::DeTable;
 
 use super::catalog::calls::Paid;
 use super::catalog::{self, HOSTS_MAX_EVENT, HOSTS_MAX_TURMOIL};
 use super::document::{Document, NamedEngine};
-use super::faults;
-use super::hosts;
+use super::engines::{EngineKind, WALL_AT_START, Wire};
 use super::layers::Layers;
 use super::model::{Host, Scenario, Span, Step, Work, Workload};
-use super::netting;
 use super::nodes::Nodes;
 use super::options::LoadOptions;
-use super::rollout;
 use super::scope::Scope;
-use super::sense;
-use super::unobserved;
 use super::write::put_in_order;
-use crate::engine::{EngineKind, WALL_AT_START, Wire};
+use super::{faults, hosts, netting, rollout, sense, unobserved};
 
 /// Reads and checks everything; every problem is in the report.
 pub(super) fn scenario(

@@ -6,10 +6,10 @@ use firedrill::file::{Entry, Problems, Table, Value};
 use firedrill::scenario::{Ids, Scene, Verb};
 
 use super::catalog::calls::{OperationRow, Part};
+use super::engines::{EngineKind, Wire};
 use super::model::{EventPattern, Fact, HostIx, Span};
 use super::scope::Scope;
 use super::{catalog, facts};
-use crate::engine::{EngineKind, Wire};
 
 impl Scene for Scope<'_> {
     type Event = EventPattern;

@@ -5,15 +5,16 @@
 //!
 //! Absent: what depends on the run, such as whom a symbol or an event chooses.
 
-use firedrill::file::values::words;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use firedrill::file::values::words;
 use firedrill_core::id::NodeId;
 
+use super::catalog::properties::{ClockEffect, HostEffect, Properties};
+use super::engines::WALL_AT_START;
 use super::model::{Action, Expect, Fact, Host, HostIx, Start, Step, Window};
 use super::rollout;
-use crate::engine::WALL_AT_START;
 
 /// A node id in the issuance of a host that no host has.
 #[derive(Debug, Clone, Copy)]
@@ -47,7 +48,7 @@ pub(crate) fn strangers(hosts: &[Host]) -> Vec<Stranger<'_>> {
 pub(crate) fn before_genesis(hosts: &[Host], steps: &[Step], time_limit: Duration) -> Option<HostIx> {
     let moves_clocks = |step: &Step| {
         let Action { verb, args } = &step.action;
-        ["clock_step", "clock_rate"].contains(&verb.name) || args.offset_us("wall").is_some()
+        Properties::of(verb).clock == ClockEffect::Moves || args.offset_us("wall").is_some()
     };
     if steps.iter().any(moves_clocks) || rollout::changes(steps, "issuance") {
         return None;
@@ -143,15 +144,16 @@ fn asks_the_dead(
 /// When a host goes down by a step of a fixed moment, with none after it that may start it again.
 fn down_for_good(host: HostIx, steps: &[Step]) -> Option<Duration> {
     let names = |step: &Step| step.action.args.hosts("target").contains(&host);
+    let effect = |step: &Step| Properties::of(step.action.verb).host;
     let goes = |step: &Step| {
         let Start::At(at) = step.start else { return None };
-        let down = ["kill", "stop", "remove_node"].iter().any(|verb| step.action.is(verb));
+        let down = matches!(effect(step), HostEffect::TakesDown | HostEffect::Removes);
         (down && names(step)).then_some(at)
     };
     let gone = steps.iter().filter_map(goes).max()?;
     let may_start = |step: &Step| {
-        let down_for = step.lasts.filter(|_| step.action.is("kill"));
-        let boots = down_for.is_some() || step.action.is("restart") || step.action.is("add_node");
+        let down_for = if effect(step) == HostEffect::TakesDown { step.lasts } else { None };
+        let boots = down_for.is_some() || effect(step) == HostEffect::Boots;
         let last = match step.start {
             Start::At(at) => step.until.unwrap_or(at).saturating_add(down_for.unwrap_or_default()),
             Start::AfterStep(..) | Start::AfterEvent(..) => Duration::MAX,

@@ -1,6 +1,7 @@
 //! Expectations that would hold only because a run cannot see what they are about.
 
 use super::catalog::calls::OperationRow;
+use super::catalog::properties::{Needs, Omission, Properties};
 use super::model::{EventPattern, Expect, Fact, Host, Moment, Start, Step, Transfers};
 
 const CONNECTION_EVENTS: [&str; 3] = ["unreachable", "link_reset", "inbound_closed"];
@@ -30,23 +31,10 @@ pub(crate) fn unused_currency<'e>(expect: &'e Expect, hosts: &[Host], steps: &[S
     (!is_used && !may_change).then_some(currency.as_str())
 }
 
-/// What the event engine does with a step that needs the whole node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Omission {
-    /// It does not make the call.
-    Call,
-    /// It injects a milder fault.
-    Substituted,
-    /// It leaves the step out.
-    Skipped,
-}
-
 /// What a step is meant to test, if only turmoil runs that.
 pub(crate) fn needs_whole_node(step: &Step) -> Option<(&'static str, Omission)> {
-    match step.action.verb.name {
-        "wrong_store" => return Some(("store verification", Omission::Substituted)),
-        "move_store" | "state_folder" => return Some(("store verification", Omission::Skipped)),
-        _ => {}
+    if let Needs::WholeNode(omission) = Properties::of(step.action.verb).needs {
+        return Some(("store verification", omission));
     }
     OperationRow::of(&step.action).filter(|row| row.needs_whole_node).map(|row| (row.name, Omission::Call))
 }

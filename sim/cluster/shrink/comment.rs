@@ -114,8 +114,8 @@ fn paragraph(text: &mut String, words: &str) {
 mod tests {
     use super::*;
     use crate::drill::{RunOptions, run};
-    use crate::engine::EngineKind;
     use crate::scenario::LoadOptions;
+    use crate::scenario::engines::EngineKind;
 
     /// Three nodes whose views an expectation wrongly wants unchanged.
     const DRILL: &str = "name = \"d\"\nabout = \"d.\"\ntime_limit = \"9s\"\nnodes = { names = [\"a\", \"b\"] }\n\

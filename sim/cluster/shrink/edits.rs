@@ -14,11 +14,11 @@ use firedrill_core::id::NodeId;
 use super::issuance;
 use super::pace::{at_pace, depends_on_pace};
 use super::remap::{close_gaps, keep_hosts, keep_steps, seed};
-use crate::fuzz::unusual::plain_names;
 use crate::scenario::catalog::verbs;
 use crate::scenario::model::{
     EventPattern, Fact, HostIx, LinkSpec, Moment, Scenario, Start, Step, StepIx, Target,
 };
+use crate::scenario::unusual_names::plain_names;
 use crate::scenario::{SECRET, Seeds, address, made_up};
 
 /// Hosts named so, and the hosts drawn in the place of a symbol, are tried up to this many.

@@ -97,8 +97,8 @@ mod tests {
     use super::super::remap::keep_hosts;
     use super::super::valid::settled;
     use super::*;
-    use crate::engine::EngineKind;
     use crate::scenario::LoadOptions;
+    use crate::scenario::engines::EngineKind;
 
     fn read(issuance: &str, rest: &str) -> Scenario {
         let text = format!(

@@ -25,6 +25,7 @@ mod valid;
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
+use firedrill::record::Record;
 use firedrill::shrink::minimize;
 
 pub use self::comment::{Origin, comment, file};
@@ -32,13 +33,11 @@ use self::missed::Missed;
 use self::remap::keep_steps;
 pub use self::tree::tree;
 pub(crate) use self::valid::settled;
-
 use crate::drill::{RunError, RunOptions, play, run};
-use crate::engine::{EngineKind, Wire};
-use crate::oracles::progress;
+use crate::oracles::node::progress;
 use crate::outcome::{Failure, Outcome};
 use crate::scenario::Scenario;
-use firedrill::record::Record;
+use crate::scenario::engines::{EngineKind, Wire};
 
 /// A candidate that handles this many times the inputs of the original drill is dropped ...
 const INPUTS_TIMES_MAX: u64 = 4;

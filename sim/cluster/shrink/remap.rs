@@ -277,8 +277,8 @@ mod tests {
     use std::path::Path;
 
     use super::*;
-    use crate::engine::EngineKind;
     use crate::scenario::LoadOptions;
+    use crate::scenario::engines::EngineKind;
 
     fn read(nodes: &str, more: &str) -> Scenario {
         let text = format!("name = \"x\"\nabout = \"X.\"\ntime_limit = \"5s\"\n[nodes]\n{nodes}\n{more}");

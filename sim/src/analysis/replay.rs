@@ -12,10 +12,10 @@
 //!
 //! The second run also shows what the first event that differs is. A scenario without a recording is compared with itself.
 
-use crate::artifact::{Artifact, FORMAT, Mark, Told, first_difference, missed_lines};
-use crate::backend::{Drill, Halt, Head, Outcome, Play};
-use crate::outcome::{Applied, Failure, Happening};
-use crate::pool::all_at_once;
+use super::artifact::{Artifact, FORMAT, Mark, Told, first_difference, missed_lines};
+use super::backend::{Drill, Halt, Head, Outcome, Play};
+use crate::model::outcome::{Applied, Failure, Happening};
+use crate::running::pool::all_at_once;
 
 /// Whether a run is the one that was recorded.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -193,7 +193,7 @@ fn is_same_fault(recorded: Option<&Applied>, now: Option<&Applied>) -> bool {
     let is_reworded = |(recorded, now): (&Applied, &Applied)| {
         recorded.at_us == now.at_us
             && recorded.fault.contains("nobody")
-            && now.fault.contains(crate::drill::NO_NODE)
+            && now.fault.contains(crate::running::drill::NO_NODE)
     };
     recorded == now || recorded.zip(now).is_some_and(is_reworded)
 }

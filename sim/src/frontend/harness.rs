@@ -6,15 +6,15 @@ use std::sync::Arc;
 use anstream::AutoStream;
 use libtest_mimic::{Arguments, Failed, Trial};
 
+use super::command::{self, COMMAND};
 use super::variables::{SEED_VAR, var};
-use crate::command::{self, COMMAND};
-use crate::exit::Exit;
-use crate::file::find;
-use crate::fuzz;
-use crate::outcome::Failure;
-use crate::scenario::{Campaign, DrillSpec};
-use crate::seeds::{SEEDS_VAR, Seeds};
-use crate::system::{System, Words};
+use crate::model::exit::Exit;
+use crate::model::file::find;
+use crate::model::outcome::Failure;
+use crate::model::scenario::{Campaign, DrillSpec};
+use crate::model::seeds::{SEEDS_VAR, Seeds};
+use crate::running::fuzz;
+use crate::running::system::{System, Words};
 
 /// How many seeds the test `fuzz` plays.
 const SEEDS: Seeds = Seeds { from: 0, to: 200 };
@@ -33,7 +33,7 @@ const SEEDS_AT_ONCE: usize = 50;
 ///
 /// Files are looked up by each run, so a new one needs no rebuild. `FIREDRILL_SEEDS=0..5000` sets how many seeds `fuzz` plays,
 /// `FIREDRILL_SEED=7` plays everything but findings with that one. With `--drill` as its first argument, the binary is the system's
-/// [command](crate::command): `cargo test --test drills -- --drill run scenarios`.
+/// [command](super::command): `cargo test --test drills -- --drill run scenarios`.
 pub fn drills<S: System>(system: S, folder: impl Into<PathBuf>) -> ! {
     let (folder, mut arguments) = (folder.into(), std::env::args().skip(1));
     if arguments.next().as_deref() == Some(COMMAND) {

@@ -5,8 +5,8 @@
 
 use std::process::ExitCode;
 
-use crate::outcome::Verdict;
-use crate::verdict;
+use super::outcome::Verdict;
+use super::verdict;
 
 /// How the command ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::file::Span;
+use super::file::Span;
 
 /// Why a run failed: what a smaller drill has to share with a larger one to show the same fault.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -5,11 +5,11 @@
 
 use serde_json::{Map, Value, json};
 
+use super::file::{Form, Key, Kind};
+use super::scenario::{BREAKPOINT, CLAIM, Dialect, EventRow, Sort, Verb, WINDOWS, top};
 #[expect(deprecated, reason = "released items keep their paths")]
-pub use crate::compat::functions::schema;
-use crate::file::{Form, Key, Kind};
+pub use crate::frontend::compat::functions::schema;
 use crate::model::ordering::Gather;
-use crate::scenario::{BREAKPOINT, CLAIM, Dialect, EventRow, Sort, Verb, WINDOWS, top};
 
 /// The words that the files of one system can use.
 #[derive(Debug, Clone, Default)]
@@ -206,8 +206,7 @@ pub fn one_of(properties: Map<String, Value>, most: usize) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scenario::Vocabulary;
-    use crate::scenario::{EventRow, FactRow};
+    use crate::model::scenario::{EventRow, FactRow, Vocabulary};
 
     #[test]
     fn the_schema_knows_every_word_of_a_system() {

@@ -4,10 +4,10 @@ use std::fmt;
 
 use serde::Serialize;
 
-use crate::campaign::{Counts, KeptDrill, Standing, Survival};
-use crate::results::markdown_cell;
-use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, paint};
-use crate::terminal::wrap::{hanging, padded, width};
+use super::results::markdown_cell;
+use super::terminal::style::{BAD, FAINT, GOOD, STRONG, paint};
+use super::terminal::wrap::{hanging, padded, width};
+use crate::analysis::campaign::{Counts, KeptDrill, Standing, Survival};
 
 const TITLE: &str = "What the system survived";
 /// Stands for a situation that does not concern a service.

@@ -9,11 +9,11 @@ use std::path::PathBuf;
 use firedrill_world::{HostIx, Instant, Machine, Sim};
 use serde::Serialize;
 
-use crate::outcome::Entry;
-use crate::record::Event;
-use crate::scenario::{DrillSpec, StepIx};
-use crate::stop::Stop;
-use crate::text::Secrets;
+use super::stop::Stop;
+use crate::model::outcome::Entry;
+use crate::model::record::Event;
+use crate::model::scenario::{DrillSpec, StepIx};
+use crate::model::text::Secrets;
 
 /// Where a run is held.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -143,7 +143,7 @@ pub struct Evidence {
 }
 
 impl Evidence {
-    /// Masks all that programs have chosen, as [`Record::close`](crate::record::Record::close) does for a record.
+    /// Masks all that programs have chosen, as [`Record::close`](crate::model::record::Record::close) does for a record.
     pub(crate) fn mask(&mut self, secrets: &Secrets) {
         let Self {
             losses,

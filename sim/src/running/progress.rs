@@ -6,7 +6,7 @@ use std::cell::RefCell;
 use std::io::{self, Write as _};
 use std::time::{Duration, Instant};
 
-use crate::stop::now;
+use super::stop::now;
 
 const LINE_EVERY: Duration = Duration::from_secs(5);
 /// Reading the clock costs a signal while programs run.

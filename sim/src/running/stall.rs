@@ -5,8 +5,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use super::stop::now;
 use crate::model::ordering::Gather;
-use crate::stop::now;
 
 /// A poll that is later than this shows that the process was suspended, as by Ctrl-Z.
 const LATENESS_MAX: Duration = Duration::from_secs(2);

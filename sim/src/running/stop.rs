@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use serde::{Deserialize, Serialize};
 
-use crate::exit::Exit;
+use crate::model::exit::Exit;
 
 /// How soon a flag follows its deadline, or the flag of its parent.
 pub(crate) const POLL_EVERY: Duration = Duration::from_millis(20);
@@ -137,7 +137,7 @@ pub trait SharedMemory: std::fmt::Debug + Send + Sync {
     fn get(&self) -> &AtomicBool;
 }
 
-/// The sum of the [nominal costs](crate::record::NominalCost) of some runs, in microseconds.
+/// The sum of the [nominal costs](crate::model::record::NominalCost) of some runs, in microseconds.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct WorkMeter(Arc<AtomicU64>);
 

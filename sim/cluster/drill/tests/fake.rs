@@ -14,9 +14,8 @@ use firedrill_core::time::{Instant, Now};
 use firedrill_core::wire::Header;
 use firedrill_core::wire::message::{Document, MemberRecord, Message, Payload, RecordStatus};
 
-use crate::engine::{
-    Cause, Engine, Fault, FaultId, Flow, HostState, OwnFault, Stats, Step, WALL_AT_START, Watch,
-};
+use crate::engine::{Cause, Engine, Fault, FaultId, Flow, HostState, OwnFault, Stats, Step, Watch};
+use crate::scenario::engines::WALL_AT_START;
 use crate::scenario::model::{HostIx, Scenario};
 
 /// What the script makes a host do.

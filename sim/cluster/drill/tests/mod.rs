@@ -11,12 +11,14 @@ use firedrill_core::id::NodeId;
 use firedrill_core::io::{CloseReason, Event, InboundId, ResetReason};
 
 use self::fake::{Act, Fake};
-use super::{EngineLabel, RunError, RunOptions, conduct};
-use crate::engine::{EngineKind, Fault};
+use super::conduct;
+use super::options::{EngineLabel, RunError, RunOptions};
+use crate::engine::Fault;
 use crate::oracles::RULES;
 use crate::outcome::{Outcome, Verdict};
 use crate::scenario::LoadOptions;
 use crate::scenario::catalog::verbs;
+use crate::scenario::engines::EngineKind;
 use crate::scenario::model::{Action, HostIx, Scenario, Span, Start, Step};
 
 const A: HostIx = HostIx(0);

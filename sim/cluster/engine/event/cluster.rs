@@ -3,37 +3,35 @@
 
 mod heartbeats;
 
-use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use firedrill_core::config::{Config, Secret};
-use firedrill_core::endpoint::{Endpoint, LinkSizes};
-use firedrill_core::id::NodeId;
-use firedrill_core::io::{Alarm, Command, Event, Refusal, Reply};
-use firedrill_core::issuance::machine as issuance;
-use firedrill_core::issuance::writer::{Batch, Written};
+use firedrill_core::config::Config;
+use firedrill_core::endpoint::Endpoint;
+use firedrill_core::io::{Alarm, Command, Refusal, Reply};
+use firedrill_core::issuance::writer::Batch;
 use firedrill_core::metrics::Metrics;
 use firedrill_core::netting::machine::{AskId, Call, CallId};
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::netting::store::{Answer, Request};
-use firedrill_core::node::{Node, Recovered};
+use firedrill_core::node::Node;
 use firedrill_core::time::Instant;
 use firedrill_world::{
     Boot, DiskHealth, FaultId, Flow, Handled, HostIx, HostSpec, HostState, LinkSpec, Machine, Observer,
-    Passage, Seed, Sim, Source, Stats, Trigger, Uses, Way, Written as OnDisk,
+    Passage, Seed, Sim, Stats, Trigger, Way,
 };
 
-use self::heartbeats::Heartbeats;
 use super::fast::FastNode;
 use super::full::FullNode;
+use super::heartbeat_tasks::Heartbeats;
+use super::machine::{Client, ClusterMachine, Reports, Script, written};
 use crate::engine::store_server::StoreServer;
 use crate::engine::{
-    Cause, Counts, Engine, ExtraFault, Fault, Loss, OwnFault, Replied, Step, Transaction, Watch, Wire,
+    Cause, Counts, Engine, ExtraFault, Fault, Loss, OwnFault, Step, Transaction, Watch, clocks, history,
 };
-use crate::engine::{clocks, history};
-use crate::sabotage::{Sabotage, found};
-use crate::scenario::model::{FloodKind, Host};
+use crate::sabotage::Sabotage;
+use crate::scenario::engines::Wire;
+use crate::scenario::model::Host;
 use crate::scenario::rollout;
 
 /// What may differ between two runs of one cluster, besides the seed.
@@ -44,121 +42,6 @@ pub struct EventOptions {
     /// Keep frames as they are sent. Without it [`Fault::Replay`] finds nothing.
     pub keep_frames: bool,
 }
-
-/// What a client asks of a node.
-#[derive(Debug, Clone)]
-pub enum Client {
-    /// Something that is answered at once.
-    Command(Command),
-    /// Something of the netting, which is replied to in its time.
-    Call(CallId, Call),
-}
-
-/// The outputs of a node's last call besides events, for observers and for the netting store.
-#[derive(Debug, Default)]
-pub(super) struct Reports {
-    /// What it asked the store.
-    pub(super) asks: Vec<(u64, Request)>,
-    /// Calls to the netting that it replied to.
-    pub(super) replies: Vec<(CallId, Replied)>,
-    /// Broken invariants of its own.
-    pub(super) alarms: Vec<Alarm>,
-}
-
-impl Reports {
-    /// Forgets the last call.
-    #[inline(always)]
-    pub(super) fn clear(&mut self) {
-        if !(self.asks.is_empty() && self.replies.is_empty() && self.alarms.is_empty()) {
-            self.asks.clear();
-            self.replies.clear();
-            self.alarms.clear();
-        }
-    }
-}
-
-/// A cluster node in either wire mode, as the engine needs it.
-pub(super) trait ClusterMachine:
-    Machine<Request = Client, Response = Result<Reply, Refusal>, Record = Batch, Event = Event>
-    + Uses<StoreServer>
-{
-    /// What crosses the network.
-    const WIRE: Wire;
-
-    /// A new process.
-    fn boot(config: &Config, sabotage: Option<&'static Sabotage>, boot: Boot<'_, Batch>) -> Self;
-    /// The node inside.
-    fn node(&self) -> &Node;
-    /// What it left in its last call.
-    fn reports(&self) -> &Reports;
-    /// The alarm for a wake-up that was handled and is still due.
-    fn stuck(&self) -> Option<Alarm>;
-    /// The connections around it, where there are any.
-    fn endpoint(&self) -> Option<&Endpoint>;
-    /// How full the connection tables are.
-    fn links(&self) -> LinkSizes;
-    /// What the last delivery was.
-    fn delivered(&self) -> Cause<'_>;
-    /// As [`Node::branch`].
-    fn branch(&mut self, salt: u64);
-    /// Signs with one secret from now on, and accepts these others.
-    fn replace_secrets(&mut self, signs: &Secret, accepts: &[Secret]);
-    /// Present connections dialled to this address carry nothing any more.
-    fn half_open(&mut self, to: SocketAddr, fault: FaultId);
-    /// The listener fails once. Returns false if there is none.
-    fn fail_accept(&mut self) -> bool {
-        false
-    }
-
-    /// Receives frames as another implementation might write them. Returns false if there are no frames.
-    fn hear_foreign_frames(&mut self, _secret: &Secret) -> bool {
-        false
-    }
-
-    /// What a stranger sends to repeat these frames.
-    fn replay(frames: Vec<Self::Message>, stranger: impl FnOnce() -> Source) -> Script<Self>;
-    /// What strangers send to forge frames of `sender`.
-    fn forge(sender: &NodeId, to: &Config, count: usize, stranger: impl FnMut() -> Source) -> Script<Self>;
-    /// What strangers send to flood a host, with the last frame they saw on its way there.
-    fn flood(
-        kind: FloodKind,
-        connections: usize,
-        captured: Option<Self::Message>,
-        stranger: impl FnMut() -> Source,
-    ) -> Script<Self>;
-}
-
-/// The first event of a boot, which a machine reports with its first input: the node inside does not.
-pub(super) fn started(node: &Node) -> Event {
-    Event::Started { incarnation: node.boot_incarnation() }
-}
-
-/// The content of a disk, as a node reads it; the last of it was written this long ago, if the machine can tell.
-pub(in crate::engine) fn recovered(
-    records: &[Batch],
-    written_ago: Option<Duration>,
-    sabotage: Option<&'static Sabotage>,
-) -> Recovered {
-    let rows = records.iter().flat_map(|batch| batch.rows.iter().cloned()).collect();
-    let promised = records.iter().rev().find_map(|batch| batch.promised);
-    let had_peers = records.iter().any(|batch| batch.had_peers);
-    let kept = records.last().and_then(|batch| batch.present).zip(written_ago);
-    let present = kept.map(|(vouched, ago)| vouched.after(ago));
-    let ahead = records.last().and_then(|batch| batch.ahead);
-    let heads = records.iter().flat_map(|batch| batch.heads.clone()).collect();
-    let issuance = issuance::Recovered { rows, promised, had_peers, present, ahead, heads };
-    Recovered { issuance: found(sabotage, issuance) }
-}
-
-pub(in crate::engine) const fn written(written: OnDisk) -> Written {
-    match written {
-        OnDisk::Durable => Written::Durable,
-        OnDisk::Refused => Written::Refused,
-    }
-}
-
-/// What strangers send, and how long from now. They act blindly: no answer changes their course.
-pub(in crate::engine) struct Script<M: Machine>(pub(in crate::engine) Vec<(Source, Duration, M::Message)>);
 
 /// The event engine. `M` is the wire mode: see [`EventEngine::fast`] and [`EventEngine::full`].
 #[derive(Debug)]
@@ -234,7 +117,7 @@ impl<M: ClusterMachine> EventEngine<M> {
     }
 
     /// Sends what strangers do. The moments of a script follow one another.
-    fn play(&mut self, to: HostIx, script: Script<M>) {
+    fn play(&mut self, to: HostIx, script: Script<M::Message>) {
         for (source, after, message) in script.0 {
             self.sim.inject(source, to, after, message);
         }

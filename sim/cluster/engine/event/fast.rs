@@ -21,15 +21,14 @@ use firedrill_core::node::Node;
 use firedrill_core::time::Now;
 use firedrill_core::wire::Header;
 use firedrill_core::wire::message::{Message, Payload};
-
 use firedrill_world::{Boot, Effects, FaultId, Input, Instant, Machine, RequestId, Source, Uses, WriteId};
 
-use super::cluster::{Client, ClusterMachine, Reports, Script, recovered, started, written};
-use crate::engine::clocks;
+use super::machine::{Client, ClusterMachine, Reports, Script, recovered, started, written};
 use crate::engine::store_server::StoreServer;
 use crate::engine::traffic::FrameKind;
-use crate::engine::{Cause, Wire};
+use crate::engine::{Cause, clocks};
 use crate::sabotage::{Sabotage, rules_of};
+use crate::scenario::engines::Wire;
 use crate::scenario::model::FloodKind;
 
 /// One frame as a value, which all its targets share.
@@ -199,7 +198,7 @@ impl ClusterMachine for FastNode {
 
     fn half_open(&mut self, _to: SocketAddr, _fault: FaultId) {}
 
-    fn replay(frames: Vec<Self::Message>, stranger: impl FnOnce() -> Source) -> Script<Self> {
+    fn replay(frames: Vec<Self::Message>, stranger: impl FnOnce() -> Source) -> Script<Self::Message> {
         let source = stranger();
         Script(frames.into_iter().map(|frame| (source, Duration::ZERO, frame)).collect())
     }
@@ -209,7 +208,7 @@ impl ClusterMachine for FastNode {
         _to: &Config,
         _count: usize,
         _stranger: impl FnMut() -> Source,
-    ) -> Script<Self> {
+    ) -> Script<Self::Message> {
         Script(Vec::new())
     }
 
@@ -218,7 +217,7 @@ impl ClusterMachine for FastNode {
         _connections: usize,
         _captured: Option<Self::Message>,
         _stranger: impl FnMut() -> Source,
-    ) -> Script<Self> {
+    ) -> Script<Self::Message> {
         Script(Vec::new())
     }
 }

@@ -24,14 +24,14 @@ use firedrill_world::{
     Boot, Effects, FaultId, Input, Instant, Machine, Now, RequestId, Source, Uses, WriteId,
 };
 
-use super::cluster::{Client, ClusterMachine, Reports, Script, recovered, started, written};
+use super::machine::{Client, ClusterMachine, Reports, Script, recovered, started, written};
 use super::strangers;
 use super::tcp::{Check, Connection, Inbound, Outbound, Packet, Segment};
-use crate::engine::clocks;
 use crate::engine::store_server::StoreServer;
 use crate::engine::traffic::FrameKind;
-use crate::engine::{Cause, Wire, dialect};
+use crate::engine::{Cause, clocks, dialect};
 use crate::sabotage::{Sabotage, rules_of};
+use crate::scenario::engines::Wire;
 use crate::scenario::model::FloodKind;
 
 /// An [`Endpoint`] with its kernel, as a [`Machine`].
@@ -540,11 +540,16 @@ impl ClusterMachine for FullNode {
         }
     }
 
-    fn replay(frames: Vec<Packet>, stranger: impl FnOnce() -> Source) -> Script<Self> {
+    fn replay(frames: Vec<Packet>, stranger: impl FnOnce() -> Source) -> Script<Self::Message> {
         strangers::replay(stranger(), frames.into_iter().filter_map(frame_of))
     }
 
-    fn forge(sender: &NodeId, to: &Config, count: usize, stranger: impl FnMut() -> Source) -> Script<Self> {
+    fn forge(
+        sender: &NodeId,
+        to: &Config,
+        count: usize,
+        stranger: impl FnMut() -> Source,
+    ) -> Script<Self::Message> {
         strangers::forge(sender, &to.cluster.cluster_name, count, stranger)
     }
 
@@ -553,7 +558,7 @@ impl ClusterMachine for FullNode {
         connections: usize,
         captured: Option<Packet>,
         stranger: impl FnMut() -> Source,
-    ) -> Script<Self> {
+    ) -> Script<Self::Message> {
         strangers::flood(kind, connections, captured.and_then(frame_of), stranger)
     }
 }

@@ -9,6 +9,8 @@
 pub(super) mod cluster;
 mod fast;
 pub(super) mod full;
+mod heartbeat_tasks;
+pub(super) mod machine;
 pub(crate) mod strangers;
 pub(super) mod tcp;
 

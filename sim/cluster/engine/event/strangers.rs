@@ -10,8 +10,7 @@ use firedrill_core::id::{ClusterName, NodeId};
 use firedrill_core::limits::FRAME_BYTES_MAX;
 use firedrill_world::{FRAMES_KEPT, Source};
 
-use super::cluster::Script;
-use super::full::FullNode;
+use super::machine::Script;
 use super::tcp::{Connection, Packet, Segment};
 use crate::scenario::model::FloodKind;
 
@@ -34,14 +33,14 @@ const FORGED_INCARNATION: u64 = 1 << 52;
 
 /// One stranger's connection being written down.
 struct Act<'a> {
-    script: &'a mut Script<FullNode>,
+    script: &'a mut Script<Packet>,
     source: Source,
     at: Duration,
     sent: u64,
 }
 
 impl<'a> Act<'a> {
-    fn dial(script: &'a mut Script<FullNode>, source: Source, at: Duration) -> Self {
+    fn dial(script: &'a mut Script<Packet>, source: Source, at: Duration) -> Self {
         let mut act = Self { script, source, at, sent: 0 };
         act.push(Segment::Syn);
         act
@@ -71,7 +70,7 @@ pub(crate) fn replay_lasts(count: usize) -> Duration {
 }
 
 /// Sends captured frames again over one connection, then closes it.
-pub(in crate::engine) fn replay(source: Source, frames: impl Iterator<Item = Bytes>) -> Script<FullNode> {
+pub(in crate::engine) fn replay(source: Source, frames: impl Iterator<Item = Bytes>) -> Script<Packet> {
     let mut script = Script(Vec::new());
     let mut act = Act::dial(&mut script, source, Duration::ZERO);
     for frame in frames {
@@ -87,7 +86,7 @@ pub(in crate::engine) fn forge(
     cluster: &ClusterName,
     count: usize,
     mut stranger: impl FnMut() -> Source,
-) -> Script<FullNode> {
+) -> Script<Packet> {
     let mut script = Script(Vec::new());
     let mut at = Duration::ZERO;
     for seq in 0..count {
@@ -115,7 +114,7 @@ pub(in crate::engine) fn flood(
     connections: usize,
     captured: Option<Bytes>,
     mut stranger: impl FnMut() -> Source,
-) -> Script<FullNode> {
+) -> Script<Packet> {
     let mut script = Script(Vec::new());
     let mut at = Duration::ZERO;
     for _ in 0..connections {

@@ -187,7 +187,7 @@ async fn call_core(node: &NodeHandle, call: Call) -> Result<netting::Reply, Call
 
 /// A value as it arrives at the other end of a service's own API.
 fn through_json<T: Serialize + DeserializeOwned>(value: &T) -> T {
-    crate::convert(value)
+    crate::convert::convert(value)
 }
 
 fn recorded(Recorded { session, seq, outcome, .. }: Recorded) -> netting::Reply {

@@ -22,70 +22,11 @@ use firedrill_runtime::{StoreError, StoreFuture};
 use firedrill_sim_node::ledger::Connection;
 use firedrill_world::{HostIx, Instant, Service as _};
 
+use super::database_state::{Databases, Late, SlotName, StateFolder, WrongDatabase};
 use super::fabric::{Fabric, State};
 use super::record::{Record, What};
 use crate::engine::store_server::{HeartbeatArrival, StoreServer, Ticket};
 use crate::engine::{Database, ExtraFault};
-
-/// A counter of transactions: a node, and one of its slots.
-type SlotName = (String, i64);
-
-/// The state of all databases, except for the original ledger itself.
-#[derive(Default)]
-pub(super) struct Databases {
-    writes: Writes,
-    acceptances: Acceptances,
-    /// The slots of the original's counted transactions, in commit order.
-    log: Vec<SlotName>,
-    backup: Option<WrongDatabase>,
-    empty: WrongDatabase,
-    /// Whether nodes that start from now on have take-over enabled.
-    has_takeover: bool,
-}
-
-#[derive(Default)]
-struct WrongDatabase {
-    ledger: LedgerState,
-    roster: Roster,
-    writes: Writes,
-    acceptances: Acceptances,
-}
-
-/// What a host keeps outside of its database.
-#[derive(Default)]
-pub(super) struct StateFolder {
-    /// The transactions of the cluster's ledger that it knows of; none until it has served that ledger.
-    pub(super) position: Option<Writes>,
-    /// Whether an operator runs `--accept-loss` for this host whenever it finds a loss.
-    accepts_losses: bool,
-}
-
-/// A request to the store that arrives long after it was given up.
-pub(super) struct Late {
-    pub(super) at: Instant,
-    host: HostIx,
-    request: Request,
-    ticket: Ticket,
-}
-
-impl Databases {
-    /// A crash has undone the latest writes of the original.
-    pub(super) fn roll_back(&mut self, writes: usize) {
-        let kept =
-            self.log.len().checked_sub(writes).expect("only nodes make unsynced writes, and count each");
-        for slot in self.log.split_off(kept) {
-            self.writes.slots.entry(slot).and_modify(|count| *count -= 1);
-        }
-    }
-
-    fn wrong(&mut self, database: Database) -> Option<&mut WrongDatabase> {
-        match database {
-            Database::Original | Database::Copy | Database::Standby => None,
-            Database::Backup => self.backup.as_mut(),
-            Database::Empty => Some(&mut self.empty),
-        }
-    }
-}
 
 fn increment(writes: &mut Writes, slot: SlotName) -> u64 {
     let count = writes.slots.entry(slot).or_default();
@@ -271,7 +212,7 @@ impl State {
 struct Route {
     fabric: Fabric,
     host: HostIx,
-    database: Database,
+    pub(super) database: Database,
 }
 
 impl Route {
@@ -371,7 +312,7 @@ impl Route {
 /// What a query outside of the store's contract can read.
 struct Tables<'a> {
     ledger: &'a mut LedgerState,
-    writes: &'a Writes,
+    pub(super) writes: &'a Writes,
     acceptances: &'a Acceptances,
     wall: WallTime,
     instance: Instance,

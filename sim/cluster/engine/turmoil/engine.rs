@@ -21,16 +21,17 @@ use firedrill_turmoil::panics;
 use firedrill_world::{Duration, HostClock, Instant, Passage, Seed, Source, Traffic};
 
 use super::fabric::{Fabric, Place, ip_of, number};
+use super::options::TurmoilOptions;
 use super::record::Unseen;
+use super::visit::visits;
 use super::{host, strangers};
 use crate::engine::api::ClientAction;
-use crate::engine::clocks;
-use crate::engine::event::cluster::Script;
-use crate::engine::event::full::FullNode;
+use crate::engine::event::machine::Script;
 use crate::engine::event::strangers as scripts;
+use crate::engine::event::tcp::Packet;
 use crate::engine::traffic::FrameKind;
 use crate::engine::{
-    Engine, ExtraFault, Fault, FaultId, Flow, HostState, Loss, OwnFault, Stats, Transaction, Watch,
+    Engine, ExtraFault, Fault, FaultId, Flow, HostState, Loss, OwnFault, Stats, Transaction, Watch, clocks,
 };
 use crate::sabotage::{Sabotage, store_of};
 use crate::scenario::model::{FloodKind, Host, HostIx, LinkSpec, Scenario};
@@ -40,29 +41,11 @@ const RUN_MAX: Duration = Duration::from_secs(u32::MAX as u64);
 /// What turmoil itself adds to a segment: any time up to a tick makes it arrive with the next tick.
 const TURMOIL_LATENCY: Duration = Duration::from_millis(1);
 
-/// What may differ between two runs of one cluster, besides the seed.
-#[derive(Debug, Clone, Copy)]
-pub struct TurmoilOptions {
-    /// Length of a tick, in whole milliseconds; 0 counts as 1. The cost is per tick; tests that check times use 1,
-    /// bulk runs use 10.
-    pub tick_ms: u64,
-    /// What the cluster lacks, if anything.
-    pub sabotage: Option<&'static Sabotage>,
-    /// Keep frames as they are sent. Without it [`Fault::Replay`] finds nothing.
-    pub keep_frames: bool,
-}
-
-impl Default for TurmoilOptions {
-    fn default() -> Self {
-        Self { tick_ms: 1, sabotage: None, keep_frames: false }
-    }
-}
-
 /// The turmoil engine. One thread each.
 pub struct TurmoilEngine {
     pub(super) sim: turmoil::Sim<'static>,
     pub(super) fabric: Fabric,
-    sabotage: Option<&'static Sabotage>,
+    pub(super) sabotage: Option<&'static Sabotage>,
     /// Which hosts turmoil knows.
     registered: Vec<bool>,
     strangers_registered: bool,
@@ -254,13 +237,13 @@ impl TurmoilEngine {
         self.boot(host);
     }
 
-    fn visit(&mut self, to: HostIx, fault: FaultId, script: Script<FullNode>) {
+    fn visit(&mut self, to: HostIx, fault: FaultId, script: Script<Packet>) {
         if !std::mem::replace(&mut self.strangers_registered, true) {
             let fabric = self.fabric.clone();
             self.sim.host(strangers::STRANGERS, move || fabric.follow_leaps(strangers::run(fabric.clone())));
         }
         let mut state = self.fabric.lock();
-        state.visits.extend(strangers::visits(to, fault, script));
+        state.visits.extend(visits(to, fault, script));
         state.visits_wanted.notify_one();
     }
 

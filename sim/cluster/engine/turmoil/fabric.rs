@@ -20,13 +20,13 @@ use firedrill_world::{
 };
 use tokio::sync::{Notify, Semaphore, mpsc, oneshot};
 
-use super::database::{Databases, Late, StateFolder};
-use super::engine::TurmoilOptions;
-use super::idle::Idle;
-use super::pipe::{Pipe, PipeId};
+use super::database_state::{Databases, Late, StateFolder};
+use super::options::TurmoilOptions;
+use super::pipe_state::{Pipe, PipeId};
 use super::quirks::Sockets;
 use super::record::{Record, What};
-use super::strangers::Visit;
+use super::timers::Idle;
+use super::visit::Visit;
 use crate::engine::api::{ClientAction, Observation};
 use crate::engine::store_server::StoreServer;
 use crate::engine::{Database, history};

@@ -19,11 +19,11 @@ use tokio::sync::mpsc;
 use super::clients::Service;
 use super::database::HostConnection;
 use super::fabric::{Fabric, State};
-use super::idle::GRAIN;
 use super::net::HostNet;
 use super::record::{Handled, Record, What, Why};
+use super::timers::GRAIN;
 use crate::engine::clocks;
-use crate::engine::event::cluster::{recovered, written};
+use crate::engine::event::machine::{recovered, written};
 use crate::sabotage::{Sabotage, rules_of};
 
 /// How often a departed process's kernel looks whether it has sent everything.

@@ -39,17 +39,24 @@
 
 mod clients;
 mod database;
+mod database_state;
 mod engine;
 mod fabric;
 mod host;
 mod idle;
 mod link_faults;
 mod net;
+mod options;
 mod pipe;
+mod pipe_state;
 mod quirks;
 mod record;
 mod strangers;
 #[cfg(test)]
 mod tests;
+mod timers;
+mod visit;
 
-pub use engine::{TurmoilEngine, TurmoilOptions};
+pub use engine::TurmoilEngine;
+
+pub use self::options::TurmoilOptions;

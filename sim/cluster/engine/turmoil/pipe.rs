@@ -11,107 +11,18 @@ use std::collections::BTreeMap;
 use std::io;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll, Waker};
+use std::task::{Context, Poll};
 
 use bytes::Bytes;
-use firedrill_core::limits::{FRAME_BYTES_MAX, FRAME_PREFIX_BYTES, WRITE_TIMEOUT};
-use firedrill_world::{Duration, Fate, FaultId, HostIx, Instant, Sieve};
+use firedrill_core::limits::{FRAME_PREFIX_BYTES, WRITE_TIMEOUT};
+use firedrill_world::{Duration, Fate, FaultId, HostIx, Sieve};
 use tokio::io::{AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::sync::Notify;
 use turmoil::net::TcpStream;
 
 use super::fabric::{Fabric, Parcel, State, number};
-use super::quirks::Quirks;
+use super::pipe_state::{Phase, Pipe, PipeId, WINDOW_FRAMES};
 use crate::engine::traffic::FrameKind;
-
-/// Frames that the kernels of both sides hold for one connection before a write waits.
-const WINDOW_FRAMES: usize = 64;
-
-/// A dialled connection of the run.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct PipeId(u64);
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Phase {
-    Open,
-    /// The driver has closed it; what is due goes out first.
-    Closing,
-    /// The peer has reset it.
-    Broken,
-}
-
-/// One dialled connection.
-pub(super) struct Pipe {
-    from: HostIx,
-    to: HostIx,
-    phase: Phase,
-    /// Frames by the time at which they arrive, then in the order in which they were scheduled.
-    due: BTreeMap<(Instant, u64), Bytes>,
-    scheduled: u64,
-    /// Written bytes that are not a whole frame yet. The link model decides about whole frames.
-    partial: Vec<u8>,
-    quirks: Quirks,
-    /// Frames that a hold keeps.
-    held: usize,
-    /// Frames in a row that nothing has acknowledged, because a fault keeps them or their acknowledgements.
-    unanswered: usize,
-    /// Since when; after [`WRITE_TIMEOUT`] the kernel gives the connection up, as in production.
-    unanswered_since: Option<Instant>,
-    /// The fault that made it carry nothing.
-    black_hole: Option<FaultId>,
-    /// The peer has closed its end, after which it reads nothing more.
-    ended: bool,
-    /// The write that waits for room.
-    writer: Option<Waker>,
-    /// The read that waits for the end.
-    reader: Option<Waker>,
-    /// The kernel's task has something to do.
-    work: Arc<Notify>,
-}
-
-impl Pipe {
-    fn take_frame(&mut self) -> Option<Bytes> {
-        let body_bytes = u32::from_be_bytes(*self.partial.first_chunk()?) as usize;
-        // A stream that has lost its framing is passed on as it is, for the peer to reject.
-        let length =
-            if body_bytes > FRAME_BYTES_MAX { self.partial.len() } else { FRAME_PREFIX_BYTES + body_bytes };
-        if self.partial.len() < length {
-            return None;
-        }
-
-        let rest = self.partial.split_off(length);
-        Some(std::mem::replace(&mut self.partial, rest).into())
-    }
-
-    fn schedule(&mut self, at: Instant, frame: Bytes) {
-        self.due.insert((at, self.scheduled), frame);
-        self.scheduled += 1;
-    }
-
-    fn wake_writer(&mut self) {
-        if let Some(writer) = self.writer.take() {
-            writer.wake();
-        }
-    }
-
-    /// One more frame that nothing acknowledges.
-    fn count_unanswered(&mut self, now: Instant) {
-        self.unanswered += 1;
-        self.unanswered_since.get_or_insert(now);
-        self.work.notify_one();
-    }
-
-    fn answered(&mut self) {
-        self.unanswered = 0;
-        self.unanswered_since = None;
-    }
-
-    fn wake_reader(&mut self) {
-        if let Some(reader) = self.reader.take() {
-            reader.wake();
-        }
-    }
-}
 
 /// What the kernel's task does next.
 enum Job {

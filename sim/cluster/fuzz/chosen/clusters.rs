@@ -5,8 +5,9 @@ use std::time::Duration;
 use firedrill_core::id::NodeId;
 
 use super::faults::{Pace, millis};
+use crate::fuzz::Venue;
 use crate::fuzz::draw::Draw;
-use crate::fuzz::{Profile, Venue};
+use crate::fuzz::profile::Profile;
 use crate::scenario::hosts::list_nodes;
 use crate::scenario::model::{Host, LinkSpec, Scenario};
 use crate::scenario::{address, made_up};

@@ -16,18 +16,14 @@ use firedrill::scenario::stack::FaultVerb;
 use self::faults::{Pace, Planner, millis};
 use super::calls::{keep_takeover, with_calls};
 use super::draw::Draw;
-use super::steer::Drill;
-use super::{Mix, Profile, Venue, WireMix, planned};
+use super::profile::{Drill, Profile};
+use super::{Mix, Venue, WireMix, planned};
+use crate::scenario::catalog::properties::{HostEffect, Properties};
 use crate::scenario::catalog::{action, needs_bytes};
-use crate::scenario::faults::{all, is_fault, possible};
+use crate::scenario::faults::{all, is_default, is_fault, possible};
 use crate::scenario::model::{Action, HostIx, Start, Step, Target};
 use crate::scenario::{Document, Scenario};
 use crate::shrink::settled;
-
-/// The faults of drills that are like a file, unless it chooses others.
-/// They run on every engine, and the protocol has to survive them in any configuration.
-pub(super) const LIKE_A_FILE: [&str; 8] =
-    ["kill", "stop", "restart", "pause", "partition", "isolate", "cut", "hold"];
 
 /// The most faults of a drill, unless `intensity` sets that.
 const FAULTS_MAX: u64 = 6;
@@ -90,12 +86,12 @@ impl Choice {
         }
 
         let selected = possible.iter().filter(|fault| options.selects(**fault)).map(|fault| fault.name);
-        let verbs = selected.filter(|verb| options.names_faults() || LIKE_A_FILE.contains(verb)).collect();
+        let verbs = selected.filter(|verb| options.names_faults() || is_default(verb)).collect();
         Some(Self { verbs, targets: options.targets.clone(), intensity: options.intensity })
     }
 
     /// The drill of a seed, on a cluster that the profile draws.
-    pub(super) fn of_profile(&self, profile: &dyn Profile, seed: u64, mut venue: Venue) -> Drill {
+    pub(crate) fn of_profile(&self, profile: &dyn Profile, seed: u64, mut venue: Venue) -> Drill {
         if venue == Venue::Fast && self.verbs.iter().all(|verb| acts_on_bytes(verb)) {
             venue = Venue::Full;
         }
@@ -120,7 +116,7 @@ impl Choice {
     }
 
     /// The steps of a seed for this cluster. They need the full wire only where the venue has it, or all chosen faults do.
-    pub(super) fn steps(&self, cluster: &Scenario, seed: u64, venue: Venue) -> Vec<Step> {
+    pub(crate) fn steps(&self, cluster: &Scenario, seed: u64, venue: Venue) -> Vec<Step> {
         let mut draw = Draw::new(seed, "chosen faults");
         let mut verbs = self.verbs.clone();
         if venue == Venue::Fast && !verbs.iter().all(|verb| acts_on_bytes(verb)) {
@@ -174,13 +170,13 @@ impl Choice {
     }
 
     /// Whether steps that were drawn or varied elsewhere keep to the choice.
-    pub(super) fn allows(&self, steps: &[Step]) -> bool {
+    pub(crate) fn allows(&self, steps: &[Step]) -> bool {
         let mut down = BTreeSet::new();
         let mut faults = 0;
 
         for Step { action, .. } in steps.iter().filter(|step| is_fault(step.action.verb.name)) {
             let hosts = action.args.hosts("target");
-            if action.is("kill") || action.is("stop") {
+            if Properties::of(action.verb).host == HostEffect::TakesDown {
                 down.extend(hosts);
             } else if action.is("restart") {
                 if !self.allows_changes(action) {

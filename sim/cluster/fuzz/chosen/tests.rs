@@ -3,7 +3,8 @@
 use std::path::Path;
 
 use super::*;
-use crate::fuzz::{Fencing, Gossip, Issuance, PROFILES};
+use crate::fuzz::profiles::PROFILES;
+use crate::fuzz::{Fencing, Gossip, Issuance};
 use crate::scenario::LoadOptions;
 
 #[test]

@@ -101,7 +101,8 @@ fn hasty_rotation(sketch: &mut Sketch) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::fuzz::{Gossip, Mix, Profile};
+    use crate::fuzz::profile::Profile;
+    use crate::fuzz::{Gossip, Mix};
     use crate::scenario::Scenario;
 
     #[test]

@@ -16,6 +16,7 @@
 mod deploys;
 mod edge_cases;
 mod faults;
+mod kinds;
 mod stories;
 mod wire_stories;
 
@@ -27,12 +28,13 @@ use firedrill_core::id::{ClusterName, CounterName};
 use firedrill_core::limits::WHOLE_MAX;
 use firedrill_core::time::micros;
 
-use self::faults::Kind;
+use self::kinds::Kind;
+use super::Venue;
 use super::calls::with_surroundings;
 use super::coverage::Goal;
 use super::draw::Draw;
 use super::planned::{self, NOWHERE, Planned};
-use super::{Profile, Venue};
+use super::profile::Profile;
 use crate::scenario::catalog::{needs_bytes, on};
 use crate::scenario::hosts::{Seeds, made_up, plain};
 use crate::scenario::model::{Action, Host, HostIx, LinkSpec, Scenario, Step, Target, Work, Workload};
@@ -454,7 +456,7 @@ mod tests {
         for seed in 0..500 {
             let scenario = Gossip.draw(seed, Venue::Turmoil);
             for step in &scenario.steps {
-                assert!(faults::can(step.action.verb.name, Venue::Turmoil), "seed {seed}: {:?}", step.action);
+                assert!(kinds::can(step.action.verb.name, Venue::Turmoil), "seed {seed}: {:?}", step.action);
             }
         }
     }

@@ -1,63 +1,17 @@
-//! One fault: its kind, its target, its duration.
+//! One fault of a given kind: its target and its duration.
 
 use std::time::Duration;
-
-use super::{Draw, Sketch, Theme, hosts, ms};
-use crate::fuzz::planned::one;
-use crate::scenario::catalog::{action, between, on};
-use crate::scenario::model::{Action, HOLDER, HostIx, SUCCESSOR, Target, Value};
-
-/// Groups of faults that a swarm turns on or off together.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Kind {
-    Kill,
-    Stop,
-    Restart,
-    Pause,
-    Partition,
-    Isolate,
-    Cut,
-    Hold,
-    Link,
-    ClockStep,
-    ClockRate,
-    ClockFreeze,
-    Disk,
-    Operator,
-}
 
 use Kind::{
     ClockFreeze, ClockRate, ClockStep, Cut, Disk, Hold, Isolate, Kill, Link, Operator, Partition, Pause,
     Restart, Stop,
 };
 
-const KINDS: &[Kind] = &[
-    Kill,
-    Stop,
-    Restart,
-    Pause,
-    Partition,
-    Isolate,
-    Cut,
-    Hold,
-    Link,
-    ClockStep,
-    ClockRate,
-    ClockFreeze,
-    Disk,
-    Operator,
-];
-
-impl Kind {
-    /// The kinds of one drill: each is in or out, and at least one is in.
-    pub(super) fn swarm(draw: &mut Draw) -> Vec<Self> {
-        let mut kinds: Vec<Self> = KINDS.iter().copied().filter(|_| draw.one_in(2)).collect();
-        if kinds.is_empty() {
-            kinds.push(draw.pick(&[Kill, Partition, Pause, Disk]));
-        }
-        kinds
-    }
-}
+use super::kinds::Kind;
+use super::{Sketch, Theme, hosts, ms};
+use crate::fuzz::planned::one;
+use crate::scenario::catalog::{action, between, on};
+use crate::scenario::model::{Action, HOLDER, HostIx, SUCCESSOR, Target, Value};
 
 impl Sketch {
     /// Plans one fault of this kind, and what belongs to it.

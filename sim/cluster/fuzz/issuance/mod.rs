@@ -12,8 +12,10 @@
 mod contests;
 mod deploys;
 mod faults;
+mod kinds;
 mod mishaps;
 mod settings;
+mod split_seeds;
 mod splits;
 mod stories;
 
@@ -24,13 +26,14 @@ use firedrill_core::id::NodeId;
 use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::issuance::window::Z;
 
-use self::faults::Kind;
-use self::splits::Split;
+use self::kinds::Kind;
+use self::split_seeds::Split;
+use super::Venue;
 use super::calls::with_surroundings;
 use super::coverage::{FENCING_GOALS, Goal, ISSUANCE_GOALS};
 use super::draw::Draw;
 use super::planned::{self, Planned, one};
-use super::{Profile, Venue};
+use super::profile::Profile;
 use crate::scenario::catalog::{between, needs_bytes, on};
 use crate::scenario::hosts::{Seeds, made_up, plain};
 use crate::scenario::model::{Action, Host, HostIx, LinkSpec, Scenario, Target, Value};
@@ -128,7 +131,7 @@ impl Sketch {
         let rare = draw.one_in(20);
         let hosts =
             if rare { draw.between(HOSTS_MAX + 1, HOSTS_MAX_RARE) } else { draw.between(fewest, HOSTS_MAX) };
-        let split = Split::of_seed(seed, fewest);
+        let split = Split::of_seed(seed, fewest..=HOSTS_MAX);
         let hosts = usize::try_from(split.map_or(hosts, |split| split.hosts)).unwrap_or(2);
         let names: Vec<String> = (0..hosts).map(|ix| made_up(ix, hosts)).collect();
         let issuer = HostIx(draw.index(names.len()));
@@ -410,7 +413,7 @@ mod tests {
 
     /// The seeds that are not reserved for splits.
     fn random_seeds() -> impl Iterator<Item = u64> {
-        (0..).filter(|seed| Split::of_seed(*seed, 2).is_none())
+        (0..).filter(|seed| Split::of_seed(*seed, 2..=HOSTS_MAX).is_none())
     }
 
     #[test]

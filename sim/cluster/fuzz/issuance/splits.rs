@@ -7,33 +7,11 @@
 
 use firedrill_core::config::Fencing;
 
-use super::{HOSTS_MAX, Sketch, hosts, ms};
+use super::split_seeds::Split;
+use super::{Sketch, hosts, ms};
 use crate::scenario::catalog::action;
 
-/// A prime, so that the usual numbers of shards share these seeds evenly.
-const ONE_SEED_IN: u64 = 7;
-
-/// The sizes of one split.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Split {
-    pub(super) hosts: u64,
-    /// The hosts on the side of the lease holder, including the holder.
-    with_holder: u64,
-}
-
 impl Split {
-    /// The split that a seed stands for, if any.
-    pub(super) fn of_seed(seed: u64, fewest_hosts: u64) -> Option<Self> {
-        if seed % ONE_SEED_IN != ONE_SEED_IN - 1 {
-            return None;
-        }
-
-        let of_size = |hosts| (1..hosts).map(move |with_holder| Self { hosts, with_holder });
-        let all: Vec<Self> = (fewest_hosts..=HOSTS_MAX).flat_map(of_size).collect();
-        let turn = seed / ONE_SEED_IN % all.len() as u64;
-        Some(all[usize::try_from(turn).ok()?])
-    }
-
     pub(super) fn plan(self, sketch: &mut Sketch) {
         // Every host is an elector, so that the sizes of the sides are their votes.
         let ids: Vec<_> = sketch.hosts.iter().map(|host| host.id.clone()).collect();

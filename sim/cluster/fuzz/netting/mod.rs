@@ -8,6 +8,7 @@
 
 mod faults;
 mod incidents;
+mod kinds;
 mod stories;
 mod takeover;
 
@@ -18,14 +19,14 @@ use firedrill_core::config::{CreditConfig, NettingConfig, SweepConfig};
 use firedrill_core::netting::names::{Account, Currency};
 use firedrill_core::placement::Placement;
 
-use self::faults::Kind;
+use self::kinds::Kind;
 pub(super) use self::takeover::Takeover;
 use super::calls::with_surroundings;
 use super::coverage::{ALL_GOALS, Goal, NETTING_GOALS};
 use super::draw::Draw;
-use super::issuance;
 use super::planned::{self, NOWHERE, Planned, one};
-use super::{Profile, Venue};
+use super::profile::Profile;
+use super::{Venue, issuance};
 use crate::scenario::catalog::on;
 use crate::scenario::hosts::{Seeds, list_nodes, made_up, plain};
 use crate::scenario::model::{Action, Host, HostIx, LinkSpec, Scenario, Target, Transfers, Work, Workload};

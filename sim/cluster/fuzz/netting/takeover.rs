@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use super::faults::Kind;
+use super::kinds::Kind;
 use super::{Sketch, Theme, hosts};
+use crate::fuzz::Venue;
 use crate::fuzz::calls::{takeover, with_surroundings};
 use crate::fuzz::coverage::{Goal, TAKEOVER_GOALS};
 use crate::fuzz::planned::{one, store};
-use crate::fuzz::{Profile, Venue};
+use crate::fuzz::profile::Profile;
 use crate::scenario::catalog::{action, between, on};
 use crate::scenario::model::{HostIx, Scenario, StoreSpec, StoreState, Target};
 

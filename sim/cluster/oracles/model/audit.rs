@@ -10,7 +10,7 @@ use firedrill_core::issuance::row::{Fields, Row};
 use firedrill_core::issuance::window::Window;
 use firedrill_runtime::node::AuditReport;
 
-use super::status::{Check, same};
+use super::check::{Check, same};
 
 /// How many of the latest windows are looked up.
 const WINDOWS: u64 = 32;

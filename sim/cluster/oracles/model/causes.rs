@@ -6,9 +6,10 @@ use std::time::Duration;
 use firedrill_core::netting::names::{Account, Key, SessionId};
 use firedrill_core::time::Instant;
 
-use crate::engine::{Database, WALL_AT_START};
-use crate::oracles::World;
+use crate::engine::Database;
+use crate::scenario::engines::WALL_AT_START;
 use crate::scenario::model::{HostIx, StoreSpec, StoreState};
+use crate::truth::world::World;
 
 /// How long after a fault a call may still fail: it can queue behind a request that takes 10 s to time out.
 const AFTERMATH: Duration = Duration::from_secs(12);

@@ -8,9 +8,8 @@ use firedrill_core::netting::machine::NettingEvent;
 use firedrill_core::netting::names::SessionId;
 
 use super::reports::ticks;
-use crate::drill::call_words;
-use crate::engine::Step;
 use crate::engine::api::{Operation, Response, Status};
+use crate::engine::{Step, call_words};
 
 /// The series that follow from events alone, and so are 0 until the first.
 const OF_EVENTS: &[&str] = &[

@@ -11,19 +11,23 @@
 mod audit;
 mod books;
 mod causes;
+mod check;
 mod fragment;
 mod metrics;
 mod reach;
 mod reads;
 mod reports;
 mod responses;
+mod roster;
 mod status;
 mod takeover;
 mod timers;
+mod views;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use firedrill::outcome::Violation;
 use firedrill_core::id::NodeId;
 use firedrill_core::netting::error::NettingError;
 use firedrill_core::netting::machine::{self as netting, Call};
@@ -38,14 +42,14 @@ use self::books::Books;
 use self::causes::{Causes, Period};
 use self::metrics::Tally;
 use self::reports::Reports;
-use self::takeover::TakeoverModel;
+use self::roster::TakeoverModel;
 use self::timers::Timers;
-use super::{Broken, Rule, World, clock, violation};
-use crate::drill::call_words;
+use super::rule::{Rule, violation};
 use crate::engine::api::{CallNumber, Operation, Reply, Response};
-use crate::engine::{Database, ExtraFault, Fault, Loss, OwnFault, StoreFault, Transaction};
-use crate::outcome::Violation;
+use crate::engine::{Database, ExtraFault, Fault, Loss, OwnFault, StoreFault, Transaction, call_words};
 use crate::scenario::model::HostIx;
+use crate::truth::broken::{Broken, clock};
+use crate::truth::world::World;
 
 pub(crate) const RULE: Rule = Rule {
     name: "reference_model",

@@ -5,7 +5,6 @@
 //!
 //! Spec: docs/cluster/netting.md, Unreachable nodes.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use firedrill_core::id::NodeId;
@@ -13,11 +12,12 @@ use firedrill_core::time::Instant;
 
 use super::Model;
 use super::causes::verification_time;
-use super::status::Check;
-use crate::engine::Step;
-use crate::engine::api::TAKEOVER_AFTER;
-use crate::oracles::{World, span};
+use super::check::Check;
+use super::views::Views;
+use crate::scenario::engines::TAKEOVER_AFTER;
 use crate::scenario::model::HostIx;
+use crate::truth::broken::span;
+use crate::truth::world::World;
 
 /// By then a node that is cut off from a majority is off the list, if the suspicion timeout is at most [`SUSPICION_MAX`].
 const DEADLINE: Duration = Duration::from_secs(15);
@@ -28,58 +28,6 @@ const REPORT_AGE_MAX: Duration = Duration::from_secs(3);
 const LATE_REPORT_AGE_MAX: Duration = Duration::from_secs(15);
 /// A node reads its view a moment after the commit by which it measures the time.
 const MEASURING_ERROR: Duration = Duration::from_millis(100);
-
-/// When each host lacked each peer in its view.
-#[derive(Debug, Default)]
-pub(super) struct Views(BTreeMap<(HostIx, HostIx), Vec<Absence>>);
-
-#[derive(Debug, Clone, Copy)]
-struct Absence {
-    from: Instant,
-    /// None while it lasts.
-    until: Option<Instant>,
-}
-
-impl Views {
-    /// At the start of a drill, no host has heard another.
-    fn empty(hosts: usize) -> Self {
-        let pairs = (0..hosts).flat_map(|host| (0..hosts).map(move |peer| (HostIx(host), HostIx(peer))));
-        let never_heard = vec![Absence { from: Instant::ZERO, until: None }];
-        Self(pairs.filter(|(host, peer)| host != peer).map(|pair| (pair, never_heard.clone())).collect())
-    }
-
-    /// A host has booted, or its view has changed.
-    pub(super) fn update(&mut self, world: &World, step: &Step<'_>) {
-        for peer in (0..world.hosts().len()).map(HostIx).filter(|peer| *peer != step.host) {
-            let id = &world.host(peer).facts.id;
-            let is_absent = step.node.peers_in_view().all(|(seen, _)| seen != id);
-
-            let absences = self.0.entry((step.host, peer)).or_default();
-            match absences.last_mut().filter(|last| last.until.is_none()) {
-                None if is_absent => absences.push(Absence { from: step.at, until: None }),
-                Some(last) if !is_absent => last.until = Some(step.at),
-                Some(_) | None => {}
-            }
-        }
-    }
-
-    fn between(&self, one: HostIx, other: HostIx) -> impl Iterator<Item = &Absence> {
-        [(one, other), (other, one)].into_iter().filter_map(|pair| self.0.get(&pair)).flatten()
-    }
-
-    /// Whether, at some time in the last `window`, one of two hosts had lacked the other for `least`.
-    fn were_apart(&self, one: HostIx, other: HostIx, at: Instant, window: Duration, least: Duration) -> bool {
-        self.between(one, other).any(|absence| {
-            let until = absence.until.unwrap_or(at);
-            until.after(window) >= at && until.since(absence.from) >= least
-        })
-    }
-
-    /// Whether one of two hosts has lacked the other throughout the last `window`.
-    fn stayed_apart(&self, one: HostIx, other: HostIx, at: Instant, window: Duration) -> bool {
-        self.between(one, other).any(|absence| absence.until.is_none() && absence.from.after(window) <= at)
-    }
-}
 
 fn host_of(world: &World, node: &NodeId) -> HostIx {
     let place = world.hosts().iter().position(|host| host.facts.id == *node);

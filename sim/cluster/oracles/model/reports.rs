@@ -17,8 +17,8 @@ use firedrill_core::issuance::standstill::Standstill;
 use firedrill_core::issuance::window::{Epoch, Window};
 use serde_json::json;
 
-use super::status::{Check, same};
-use crate::oracles::World;
+use super::check::{Check, same};
+use crate::truth::world::World;
 
 /// A condition can end and return within one step, but not in this many consecutive steps.
 const REPEATS_MAX: u32 = 8;

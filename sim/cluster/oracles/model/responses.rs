@@ -14,9 +14,9 @@ use firedrill_runtime::node::{CallError, Cursor, Retry, SETTLE_LIMIT};
 
 use super::reads::owner;
 use super::{InFlight, Invocation, Judgement, Model, broken};
-use crate::drill::call_words;
 use crate::engine::api::{CallNumber, FEED_WAIT, Operation, Reply, Response};
-use crate::oracles::World;
+use crate::engine::call_words;
+use crate::truth::world::World;
 
 /// A response under judgement.
 struct Case<'a> {

@@ -19,30 +19,20 @@ use firedrill_core::node::{MemberStatus, MemberView, Node};
 use firedrill_core::time::Instant;
 use firedrill_core::wire::Reject;
 use firedrill_runtime::MemberEvent;
-use serde::Serialize;
 use serde_json::json;
 
 use super::causes::{credits, verification_time};
-use super::fragment;
-use super::{Judgement, Model, broken};
+use super::check::{Check, same};
+use super::{Judgement, Model, broken, fragment};
 use crate::engine::api::{Observation, Status};
 use crate::engine::dialect::INVALID_ENTRIES;
 use crate::engine::{Cause, Step};
-use crate::oracles::{Changed, World};
 use crate::scenario::model::HostIx;
+use crate::truth::look::Changed;
+use crate::truth::world::World;
 
 /// How soon health has to follow a change of the store.
 const HEALTH_DELAY: Duration = Duration::from_secs(15);
-
-/// The error has what the node reports, and what contradicts it.
-pub(super) type Check = Result<(), (String, String)>;
-
-pub(super) fn same<T: PartialEq + Serialize>(what: &str, reported: T, right: T) -> Check {
-    if reported == right {
-        return Ok(());
-    }
-    Err((format!("reports {what} as {}", json!(reported)), format!("the model expects {}", json!(right))))
-}
 
 fn statuses(members: &[MemberView]) -> BTreeMap<&NodeId, MemberStatus> {
     members.iter().map(|member| (&member.id, member.status)).collect()

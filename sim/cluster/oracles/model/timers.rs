@@ -10,10 +10,10 @@ use firedrill_core::io::Event;
 use firedrill_core::issuance::window::{Window, Z};
 use firedrill_core::time::Instant;
 
-use super::status::{Check, same};
+use super::check::{Check, same};
 use crate::engine::Step;
 use crate::engine::api::Status;
-use crate::oracles::world::HostFacts;
+use crate::truth::world::HostFacts;
 
 /// When things happened in one boot.
 #[derive(Debug, Default)]

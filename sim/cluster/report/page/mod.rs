@@ -1,11 +1,10 @@
 //! Pages of our cluster: the testbed's page of a run with our words, and those of campaigns.
 
-pub mod campaign;
-
 use firedrill::page::{Drawing, Explanation, Summary};
 
 use super::kinds::LEGEND;
 use super::trace::Trace;
+pub use crate::compat::page as campaign;
 use crate::outcome::Outcome;
 
 /// What a page says about a run besides the events.

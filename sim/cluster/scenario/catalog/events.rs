@@ -1,4 +1,4 @@
-//! The events that facts and steps can name. A new one is a row here, and a line of `crate::drill::pattern` that says
+//! The events that facts and steps can name. A new one is a row here, and a line of `crate::truth::pattern` that says
 //! which event of the core it is.
 
 use firedrill_core::io::{CloseReason, ResetReason};

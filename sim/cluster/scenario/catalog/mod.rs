@@ -7,16 +7,16 @@ pub(crate) mod calls;
 mod events;
 mod facts;
 pub mod kinds;
+pub(crate) mod properties;
 mod verbs;
 
 pub use events::*;
 pub use facts::*;
 pub use firedrill::file::{Form, Key, Kind, key, need};
-pub use firedrill::scenario::{DOWN, EXPECT, NET, NEXT, STEP, THERE, Verb};
-pub use verbs::*;
-
 use firedrill::scenario::Header;
+pub use firedrill::scenario::{DOWN, EXPECT, NET, NEXT, STEP, THERE, Verb};
 use firedrill_core::limits::COUNTERS_MAX;
+pub use verbs::*;
 
 /// Most hosts on the event engine.
 pub const HOSTS_MAX_EVENT: usize = 512;

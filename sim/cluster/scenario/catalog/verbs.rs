@@ -7,6 +7,7 @@ use firedrill::scenario::{Act, Action, Args, FROM, Need, Objection, TO, Target, 
 use firedrill_world::Fault;
 
 use super::calls::{CALL, check_names};
+use super::properties::{Needs, Properties};
 use super::{Kind, Verb, key, need};
 
 /// What is done to members and their connections.
@@ -276,17 +277,6 @@ const NETTING: &[Verb] = &[
     },
 ];
 
-/// Verbs that act on bytes, which only the full wire has.
-const OF_BYTES: &[&str] = &[
-    "half_open",
-    "corrupt_frames",
-    "forge_frames",
-    "flood",
-    "fail_accept",
-    "foreign_frames",
-    "rotate_secret",
-];
-
 /// What happens to requests to the store.
 const STORES: &[&str] = &["works", "away", "ambiguous", "full", "read_only", "unsynced"];
 
@@ -303,7 +293,7 @@ pub fn verbs() -> &'static [&'static Verb] {
 
 /// Whether only the full wire can do it.
 pub fn needs_bytes(verb: &Verb) -> bool {
-    OF_BYTES.contains(&verb.name)
+    Properties::of(verb).needs == Needs::Bytes
 }
 
 /// Whether it means something only where somebody issues.

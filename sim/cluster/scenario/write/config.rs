@@ -2,16 +2,16 @@
 //! `[config]`, exceptions in `[config_for.X]`, and nothing that the harness supplies or that is a default of the
 //! production reader.
 
-use firedrill::file::{Page, Written};
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
+use firedrill::file::{Page, Written};
 use firedrill_core::config::{
     Config, CreditConfig, Fencing, IssuanceConfig, NettingConfig, Secret, SweepConfig, keys_of,
 };
 use firedrill_core::id::NodeId;
 
-use crate::compat::declared_facts;
+use crate::scenario::folding::declared_facts;
 use crate::scenario::model::Host;
 use crate::scenario::nodes::{SECRET, Seeds, address};
 

@@ -19,21 +19,21 @@ mod targets;
 
 use std::time::Duration;
 
-use super::catalog::NODES;
-use super::document::NamedEngine;
-use super::folding::Folding;
-use super::model::{Host, SEED_DEFAULT, Scenario, Work, Workload};
-use super::nodes::{Seeds, made_up};
-use super::unobserved::needs_whole_node;
-use crate::engine::EngineKind;
 pub(crate) use config::reread_issuance;
 pub(super) use config::settings;
 use config::{Entries, Layers, restarted};
 use drill::Drill;
+pub(super) use drill::put_in_order;
 use firedrill::file::{Page, Written, bare};
 use firedrill::scenario::write_net;
 
-pub(super) use drill::put_in_order;
+use super::catalog::NODES;
+use super::document::NamedEngine;
+use super::engines::EngineKind;
+use super::folding::Folding;
+use super::model::{Host, SEED_DEFAULT, Scenario, Work, Workload};
+use super::nodes::{Seeds, made_up};
+use super::unobserved::needs_whole_node;
 
 /// With more hosts than this, a count replaces names that the reader would generate.
 const NAMES_MAX: usize = 8;

@@ -3,10 +3,10 @@
 use std::io::Write;
 
 use super::Request;
-use crate::backend::Halt;
-use crate::file::{list, nearest};
-use crate::scenario::FuzzOptions;
-use crate::scenario::stack::{FaultVerb, Faults};
+use crate::analysis::backend::Halt;
+use crate::model::file::{list, nearest};
+use crate::model::scenario::FuzzOptions;
+use crate::model::scenario::stack::{FaultVerb, Faults};
 
 /// What the random drills of one campaign can do.
 #[derive(Debug)]

@@ -11,15 +11,13 @@ use std::sync::Arc;
 
 use clap::ArgMatches;
 
-use crate::backend::Drill;
-use crate::backend::Halt;
-use crate::backend::{Settings, Source};
-use crate::campaign::{Generator, Report, Terms};
-use crate::exit::Exit;
-use crate::file::Table;
-use crate::results::Rule;
-use crate::steer::Steering;
-use crate::stop::Stop;
+use crate::analysis::backend::{Drill, Halt, Settings, Source};
+use crate::analysis::campaign::{Generator, Report, Terms};
+use crate::analysis::steer::Steering;
+use crate::model::exit::Exit;
+use crate::model::file::Table;
+use crate::output::results::Rule;
+use crate::running::stop::Stop;
 
 /// Something that scenario files drill.
 pub trait Backend: Sync {

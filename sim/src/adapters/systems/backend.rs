@@ -7,18 +7,17 @@ use std::sync::Arc;
 use super::draws::RandomDrills;
 use super::drill::Loaded;
 use super::list::list;
-use crate::artifact::Artifact;
-use crate::backend::{
-    Backend, Drill, Halt, Listing, Repertoire, Request, Settings, Source, Topic, names_program,
-};
-use crate::campaign::{Generator, Report, Steered, Terms};
-use crate::drill::Driver;
-use crate::file::Table;
-use crate::pool::Pool;
-use crate::results::Rule;
-use crate::scenario::{DrillSpec, SHARED_BOOT};
-use crate::schema::schema_of;
-use crate::steer::{self, Corpus};
+use crate::adapters::interface::{Backend, Listing, Repertoire, Request, Topic};
+use crate::analysis::artifact::Artifact;
+use crate::analysis::backend::{Drill, Halt, Settings, Source, names_program};
+use crate::analysis::campaign::{Generator, Report, Steered, Terms};
+use crate::analysis::steer::{self, Corpus};
+use crate::model::file::Table;
+use crate::model::scenario::{DrillSpec, SHARED_BOOT};
+use crate::model::schema::schema_of;
+use crate::output::results::Rule;
+use crate::running::drill::Driver;
+use crate::running::pool::Pool;
 
 const PROGRAMS: &str = "programs";
 const SERVERS: &[Topic] = &[Topic {
@@ -180,7 +179,7 @@ impl<S: Driver> Backend for Systems<S> {
         let services = Listing {
             name: "services",
             about: "The ready-made services of stacks",
-            write: crate::scenario::stack::list_ready_made,
+            write: crate::model::scenario::stack::list_ready_made,
         };
         [Listing { name, about, write: list::<S> }]
             .into_iter()

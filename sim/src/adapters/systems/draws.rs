@@ -7,28 +7,27 @@ use firedrill_world::HostIx;
 
 use super::drill::Loaded;
 use super::faults::{classifier, storage_faults};
-use crate::backend::{Drill, Halt};
-use crate::campaign::{Attempt, Survival};
-use crate::campaign::{CRASH_POINT, Coverage, Draws, Kept, Reach, Report, StorageFaults, Tested, Tester};
-use crate::drill::{Driver, Options, Random, first_influence, recovery};
-use crate::drill::{random_drills, survey};
-use crate::fuzz::Rota;
-use crate::fuzz::{CrashPoints, confine, draw_drill, fit_to_stack, may_end_below_quorum, spare};
-use crate::model::ordering::Gather;
-use crate::outcome::Failure;
-use crate::pool::{Lookahead, Pool, Reuse, RunRequest};
-use crate::record::{Expectation, Record};
-use crate::scenario::stack::Faults;
-use crate::scenario::{
-    Demands, Dialect, DrillSpec, Fact, FaultSet, FuzzOptions, Pattern, Start, Trigger, describe,
-    earliest_with_breakpoints, shared_boot, with_backend, without_steps,
+use crate::analysis::backend::{Drill, Halt};
+use crate::analysis::campaign::{
+    Attempt, CRASH_POINT, Coverage, Draws, Kept, Reach, Report, StorageFaults, Survival, Tested, Tester,
 };
-use crate::scenario::{MEETS_WORK, SEEDS_A_BOOT};
-use crate::shrink::symptoms;
-use crate::steer::{self, Drills, Outline, Reached, reached};
-use crate::stop::Stop;
-use crate::verdict::Cause;
-use crate::verdict::Process;
+use crate::analysis::shrink::symptoms;
+use crate::analysis::steer::{self, Drills, Outline, Reached, reached};
+use crate::model::ordering::Gather;
+use crate::model::outcome::Failure;
+use crate::model::record::{Expectation, Record};
+use crate::model::scenario::stack::Faults;
+use crate::model::scenario::{
+    Demands, Dialect, DrillSpec, Fact, FaultSet, FuzzOptions, MEETS_WORK, Pattern, SEEDS_A_BOOT, Start,
+    Trigger, describe, earliest_with_breakpoints, shared_boot, with_backend, without_steps,
+};
+use crate::model::verdict::{Cause, Process};
+use crate::running::drill::{Driver, Options, Random, first_influence, random_drills, recovery, survey};
+use crate::running::fuzz::{
+    CrashPoints, Rota, confine, draw_drill, fit_to_stack, may_end_below_quorum, spare,
+};
+use crate::running::pool::{Lookahead, Pool, Reuse, RunRequest};
+use crate::running::stop::Stop;
 
 pub(crate) struct RandomDrills<S: Driver> {
     pool: Pool<S>,
@@ -162,7 +161,7 @@ impl<S: Driver> RandomDrills<S> {
                 .basis
                 .miss(CRASH_POINT, "the call did not come again, so the drill does not repeat".to_owned());
         }
-        let verb = |firing: &crate::drill::Firing| drill.steps[firing.step.0].action.verb.name;
+        let verb = |firing: &crate::model::record::Firing| drill.steps[firing.step.0].action.verb.name;
         let names =
             |names: std::collections::BTreeSet<&'static str>| names.into_iter().map(Into::into).collect();
         let acted: Vec<_> = record.firings.iter().filter(|firing| firing.acted).copied().collect();
@@ -197,7 +196,7 @@ impl<S: Driver> RandomDrills<S> {
             seed,
             venue: S::ENGINE.into(),
 
-            void: failure.as_ref().and(record.void.as_ref()).map(crate::terminal::render),
+            void: failure.as_ref().and(record.void.as_ref()).map(crate::output::terminal::render),
             events: record.stats.events,
             expected: 0,
             simulated_us: record.end.as_micros(),

@@ -8,26 +8,25 @@ use firedrill_world::{Instant, micros};
 
 use super::faults::classifier;
 use super::outcome::{head, outcome};
-use crate::backend::{
+use crate::analysis::backend::{
     ChangedFiles, Drill, Ended, Halt, Head, Inspected, Outcome, Play, RunSummary, Shrink, Shrunk, Size,
     Story, Traced, Trial, Trials,
 };
-use crate::clients::{self, Call, Operation};
-use crate::drill::{Branch, Driver, Options, Unplayed, Unseen};
-use crate::explain::Diagnosis;
-use crate::explain::with_kinder_setting;
-use crate::inspect::{Evidence, Look};
+use crate::analysis::explain::{Diagnosis, with_kinder_setting};
+use crate::model::clients::{self, Call, Operation};
+use crate::running::drill::{Branch, Driver, Options, Unplayed, Unseen};
+use crate::running::inspect::{Evidence, Look};
 
-use crate::page::trace::Trace;
-use crate::page::{self, Legend};
-use crate::pool::{Lookahead, Pool, Reuse, RunRequest};
-use crate::record::Record;
-use crate::say::seconds;
-use crate::scenario::{Demands, DrillSpec, FaultSet, StepIx, Variant, describe, without_steps};
-use crate::shrink::{ShrinkLimits, Task, Wanted, anchor, search};
-use crate::stop::Stop;
-use crate::story;
-use crate::why::{Event, EventKind, Needs, Replay, Run, Why};
+use crate::analysis::shrink::{ShrinkLimits, Task, Wanted, anchor, search};
+use crate::analysis::why::{Event, EventKind, Needs, Replay, Run, Why};
+use crate::model::record::Record;
+use crate::model::record::legend::Legend;
+use crate::model::record::trace::Trace;
+use crate::model::scenario::{Demands, DrillSpec, FaultSet, StepIx, Variant, describe, without_steps};
+use crate::model::text::say::seconds;
+use crate::output::{page, story};
+use crate::running::pool::{Lookahead, Pool, Reuse, RunRequest};
+use crate::running::stop::Stop;
 
 /// A valid scenario and its system.
 #[derive(Clone)]
@@ -285,7 +284,7 @@ impl<S: Driver> Futures<'_, S> {
         let inputs = inputs.map(|(at, text)| Event { at_us: at.as_micros(), kind: EventKind::Input, text });
         run.with_story(
             &outcome.firings,
-            &crate::record::entries(&outcome.story),
+            &crate::model::record::entries(&outcome.story),
             &page::trace_of(self.scenario, outcome),
             clients::operations(&outcome.history).iter().map(call).chain(inputs).collect(),
         )
@@ -327,7 +326,7 @@ impl<S: Driver> Replay for Futures<'_, S> {
 
     fn needs(&self) -> Option<Needs> {
         S::isolation().and_then(|_| {
-            crate::explain::needs(self.pool, self.scenario, self.original.as_ref()?, &self.stop)
+            crate::analysis::explain::needs(self.pool, self.scenario, self.original.as_ref()?, &self.stop)
         })
     }
 }

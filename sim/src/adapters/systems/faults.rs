@@ -2,10 +2,10 @@
 
 use firedrill_world::HostIx;
 
-use crate::campaign::StorageFaults;
-use crate::drill::Driver;
-use crate::scenario::stack::{ANY_OF, FaultVerb, Faults, Section};
-use crate::scenario::{Classifier, DrillSpec, FaultSet, Start, Step, Target, Trigger};
+use crate::analysis::campaign::StorageFaults;
+use crate::model::scenario::stack::{ANY_OF, FaultVerb, Faults, Section};
+use crate::model::scenario::{Classifier, DrillSpec, FaultSet, Start, Step, Target, Trigger};
+use crate::running::drill::Driver;
 
 pub(super) fn classifier<S: Driver>(drill: &DrillSpec) -> Classifier<'_, Trigger> {
     let kind = |host| match drill.stack.as_ref().and_then(|stack| stack.service_of(host)) {
@@ -26,7 +26,7 @@ pub(super) fn classifier<S: Driver>(drill: &DrillSpec) -> Classifier<'_, Trigger
     }
 }
 
-/// See [`Draws::storage_faults`](crate::campaign::Draws::storage_faults).
+/// See [`Draws::storage_faults`](crate::analysis::campaign::Draws::storage_faults).
 pub(super) fn storage_faults<S: Driver>(drill: &DrillSpec, culprit: Option<HostIx>) -> Vec<StorageFaults> {
     let services = drill.stack.iter().flat_map(|stack| &stack.services);
     let services: Vec<_> = services.filter(|service| service.section == Section::Service).collect();

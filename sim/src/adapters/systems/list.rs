@@ -2,9 +2,9 @@
 
 use std::io::{self, Write};
 
-use crate::drill::Driver;
-use crate::file::{Form, Key};
-use crate::scenario::{BREAKPOINT, top};
+use crate::model::file::{Form, Key};
+use crate::model::scenario::{BREAKPOINT, top};
+use crate::running::drill::Driver;
 
 /// A title, and rows of a word and what it means.
 type Section = (String, Vec<(&'static str, &'static str)>);

@@ -1,4 +1,4 @@
-//! The back end of every [`Driver`](crate::drill::Driver): state machines, programs on the simulated machine, and tests.
+//! The back end of every [`Driver`](crate::running::drill::Driver): state machines, programs on the simulated machine, and tests.
 
 mod backend;
 mod draws;

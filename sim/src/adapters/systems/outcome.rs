@@ -2,14 +2,14 @@
 
 use firedrill_world::HostIx;
 
-use crate::artifact::Mark;
-use crate::backend::{Head, Outcome, Recording, Settings, StepText, Wording};
-use crate::outcome::Applied;
-use crate::record::trail::happening;
-use crate::record::{Event, Record};
-use crate::results::Fact;
-use crate::scenario::{DrillSpec, describe};
-use crate::terminal::setting;
+use crate::analysis::artifact::Mark;
+use crate::analysis::backend::{Head, Outcome, Recording, Settings, StepText, Wording};
+use crate::model::outcome::Applied;
+use crate::model::record::trail::happening;
+use crate::model::record::{Event, Record};
+use crate::model::scenario::{DrillSpec, describe};
+use crate::model::text::say::Fact;
+use crate::output::terminal::setting;
 
 pub(crate) fn head(scenario: &DrillSpec) -> Head {
     Head {
@@ -58,6 +58,6 @@ fn header(scenario: &DrillSpec, seed: u64) -> Vec<Fact> {
         ("seed", seed.to_string()),
         ("nodes", setting::nodes(&head(scenario).hosts)),
         ("network", setting::network(&scenario.net)),
-        ("faults end", format!("at {}", crate::terminal::style::span(scenario.time_limit))),
+        ("faults end", format!("at {}", crate::model::text::say::span(scenario.time_limit))),
     ]
 }

@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 
 use super::trail::Mark;
-use crate::file::{Report, refusal};
+use crate::model::file::{Report, refusal};
 
 /// The layout that this version writes, and the latest that it reads.
 pub(super) const FORMAT: u32 = 2;

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::error::{self, ArtifactError, plain};
 use super::trail::{self, Mark};
-use crate::outcome::{Applied, Failure, Violation};
+use crate::model::outcome::{Applied, Failure, Violation};
 
 /// The layout that this version writes, and the latest that it reads.
 pub const FORMAT: u32 = error::FORMAT;
@@ -158,7 +158,7 @@ where
 /// # Errors
 /// Why it cannot be read.
 pub fn read(path: &Path) -> Result<String, ArtifactError> {
-    crate::file::read_up_to(path, FILE_BYTES_MAX, "an artifact has at most 1 GiB")
+    crate::model::file::read_up_to(path, FILE_BYTES_MAX, "an artifact has at most 1 GiB")
         .map_err(|error: io::Error| ArtifactError::Unreadable { path: path.display().to_string(), error })
 }
 

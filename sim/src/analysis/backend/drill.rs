@@ -10,11 +10,11 @@ use serde_json::{Map, Value};
 use super::halt::{ChangedFiles, Halt};
 use super::outcome::Outcome;
 use super::trial::Trial;
-use crate::file::SourceFile;
-use crate::inspect::{Evidence, Look};
-use crate::say::counted;
-use crate::scenario::{Demands, FaultSet, StepIx, Variant};
-use crate::stop::Stop;
+use crate::model::file::SourceFile;
+use crate::model::scenario::{Demands, FaultSet, StepIx, Variant};
+use crate::model::text::say::counted;
+use crate::running::inspect::{Evidence, Look};
+use crate::running::stop::Stop;
 
 /// See [`Drill::trials`].
 pub type Trials<'a> = Box<dyn Iterator<Item = Result<Trial, Halt>> + 'a>;

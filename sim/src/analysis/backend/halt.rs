@@ -4,9 +4,9 @@ use std::{fmt, io};
 
 use serde::{Deserialize, Serialize};
 
-use crate::artifact::ArtifactError;
-use crate::exit::Exit;
-use crate::file::Report;
+use crate::analysis::artifact::ArtifactError;
+use crate::model::exit::Exit;
+use crate::model::file::Report;
 
 /// Why there is no result.
 #[derive(Debug)]
@@ -50,11 +50,12 @@ impl Halt {
             }
             Self::Usage(why) | Self::NotDeterministic(why) | Self::Internal(why) => (Some(why.clone()), None),
             Self::Stopped(at_us) => {
-                (Some(format!("interrupted at {} of the run", crate::say::moment(*at_us))), None)
+                (Some(format!("interrupted at {} of the run", crate::model::text::say::moment(*at_us))), None)
             }
-            Self::Output(error) => {
-                (Some(format!("the result cannot be written: {}", crate::file::refusal::using(error))), None)
-            }
+            Self::Output(error) => (
+                Some(format!("the result cannot be written: {}", crate::model::file::refusal::using(error))),
+                None,
+            ),
         }
     }
 
@@ -83,7 +84,7 @@ impl fmt::Display for ChangedFiles {
         const NAMED_MAX: usize = 3;
 
         let named = &self.0[..self.0.len().min(NAMED_MAX)];
-        write!(f, "{}", crate::text::inert::line(&named.join(", ")))?;
+        write!(f, "{}", crate::model::text::inert::line(&named.join(", ")))?;
         if self.0.len() > NAMED_MAX {
             write!(f, " and {} more", self.0.len() - NAMED_MAX)?;
         }

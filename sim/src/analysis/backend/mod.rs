@@ -4,7 +4,7 @@
 //! [`Drill`] for each. Playing one gives an [`Outcome`].
 //!
 //! These traits serve the back ends of this repository, and change with them. To drill something of your own, implement
-//! [`System`](crate::System).
+//! [`System`](crate::running::system::System).
 
 mod drill;
 mod halt;
@@ -20,4 +20,4 @@ pub use self::source::{Settings, Source, names_program};
 pub use self::traced::{RunSummary, Traced};
 pub use self::trial::Trial;
 pub(crate) use self::trial::TrialResult;
-pub use crate::interface::{Backend, Call, Listing, Repertoire, Request, Starter, Template, Topic};
+pub use crate::adapters::interface::{Backend, Call, Listing, Repertoire, Request, Starter, Template, Topic};

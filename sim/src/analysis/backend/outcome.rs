@@ -3,17 +3,16 @@
 use std::collections::BTreeMap;
 
 use super::source::Settings;
-use crate::artifact::Mark;
-use crate::file::Span;
-use crate::outcome::{Applied, Happening};
+use crate::analysis::artifact::Mark;
+use crate::model::file::Span;
+use crate::model::outcome::{Applied, Happening};
 
 use super::traced::Traced;
-use crate::outcome::Failure;
-use crate::record::{Expectation, ExpectationState, Record};
-use crate::say::Fact;
-use crate::scenario::MEETS_WORK;
-use crate::scenario::{FindingOptions, STAYS_UP};
-use crate::verdict::{Cause, Waivers};
+use crate::model::outcome::Failure;
+use crate::model::record::{Expectation, ExpectationState, Record};
+use crate::model::scenario::{FindingOptions, MEETS_WORK, STAYS_UP};
+use crate::model::text::say::Fact;
+use crate::model::verdict::{Cause, Waivers};
 
 /// A step in words, and its place in the file.
 pub type StepText = (String, Span);
@@ -49,7 +48,7 @@ pub struct Wording {
     pub ineffective: Vec<StepText>,
     /// What else the back end shows of the run, ready to print.
     pub sections: String,
-    /// Whether the back end marks [landmarks](crate::record::EventKind::Landmark), so that a long timeline has an outline.
+    /// Whether the back end marks [landmarks](crate::model::record::EventKind::Landmark), so that a long timeline has an outline.
     pub has_landmarks: bool,
     /// Whether the expectations and steps that a violation has cut off are listed, as the built-in cluster's released JSON does.
     pub lists_cut_off: bool,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::file::{self, Entry, Files, Problem, Problems, Report, SourceFile, Table, Value, nearest};
+use crate::model::file::{self, Entry, Files, Problem, Problems, Report, SourceFile, Table, Value, nearest};
 
 /// The values of a back end's own flags, by name. An artifact keeps them.
 pub type Settings = BTreeMap<String, serde_json::Value>;

@@ -2,12 +2,12 @@
 
 use serde::Serialize;
 
-use crate::record::legend::Legend;
-use crate::record::trace::Trace;
-use crate::record::{BrokenRule, Conclusion, Expectation};
-use crate::say::Fact;
-use crate::stop::Stop;
-use crate::why::{Replay, Run, Why};
+use crate::analysis::why::{Replay, Run, Why};
+use crate::model::record::legend::Legend;
+use crate::model::record::trace::Trace;
+use crate::model::record::{BrokenRule, Conclusion, Expectation};
+use crate::model::text::say::Fact;
+use crate::running::stop::Stop;
 
 /// A run that was traced.
 pub trait Traced: Send {

@@ -1,11 +1,11 @@
 //! One of several seeds of a drill, reduced to what decides whether to play the next.
 
 use super::outcome::Outcome;
-use crate::outcome::Failure;
-use crate::record::NominalCost;
-use crate::record::basis::Basis;
-use crate::scenario::Demands;
-use crate::verdict::Verdict;
+use crate::model::outcome::Failure;
+use crate::model::record::NominalCost;
+use crate::model::record::basis::Basis;
+use crate::model::scenario::Demands;
+use crate::model::verdict::Verdict;
 
 /// What a seed means for its drill.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

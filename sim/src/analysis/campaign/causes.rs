@@ -10,10 +10,10 @@ use super::finding::place;
 use super::generator::{Generator, Prober};
 use super::report::Report;
 use super::tested::Tested;
+use crate::analysis::shrink::Symptoms;
 use crate::model::ordering::OrderByKey;
-use crate::scenario::FaultSet;
-use crate::shrink::Symptoms;
-use crate::stop::Stop;
+use crate::model::scenario::FaultSet;
+use crate::running::stop::Stop;
 
 /// The failed seeds of an identity whose drills are drawn again to compare their faults.
 const COMPARED_MAX: usize = 1_000;

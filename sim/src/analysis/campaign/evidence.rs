@@ -3,10 +3,10 @@
 use super::failed::Failed;
 use super::report::{CRASH_POINT, Report};
 use super::unchecked::Gap;
-use crate::outcome::Failure;
-use crate::record::{Conclusion, FailureKind, identity};
-use crate::scenario::CHECKED;
-use crate::verdict::{Breach, Evidence, Ruling, Waivers, decide, judge};
+use crate::model::outcome::Failure;
+use crate::model::record::{Conclusion, FailureKind, identity};
+use crate::model::scenario::CHECKED;
+use crate::model::verdict::{Breach, Evidence, Ruling, Waivers, decide, judge};
 
 /// Something that a campaign as a whole has not tested.
 pub(crate) const fn untested(check: &str) -> Evidence<'_> {
@@ -97,10 +97,10 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use crate::campaign::{Coverage, Terms, Tested};
-    use crate::outcome::Failure;
-    use crate::seeds::Shard;
-    use crate::verdict::{Cause, Verdict, decide};
+    use crate::analysis::campaign::{Coverage, Terms, Tested};
+    use crate::model::outcome::Failure;
+    use crate::model::seeds::Shard;
+    use crate::model::verdict::{Cause, Verdict, decide};
 
     /// Results from this number on keep a campaign from passing.
     const FIRST_BAD: usize = 5;

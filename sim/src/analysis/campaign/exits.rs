@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::tested::Tested;
 use super::unchecked::KeptDrill;
 use crate::model::ordering::Gather;
-use crate::say::count;
+use crate::model::text::say::count;
 
 /// The drills that had one such exit.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

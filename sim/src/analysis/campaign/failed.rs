@@ -4,12 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::backend::ChangedFiles;
+use crate::analysis::backend::ChangedFiles;
 use crate::model::ordering::{Gather, OrderByKey};
-use crate::outcome::{self, Failure};
-use crate::record::ClientWork;
-use crate::record::{Record, identity};
-use crate::scenario::{FaultSet, KnownFailure};
+use crate::model::outcome::{self, Failure};
+use crate::model::record::{ClientWork, Record, identity};
+use crate::model::scenario::{FaultSet, KnownFailure};
 
 /// All seeds that failed for one reason.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -17,7 +16,7 @@ use crate::scenario::{FaultSet, KnownFailure};
 pub struct Failed {
     /// The reason.
     pub failure: Failure,
-    /// Its [identity](crate::record::identity).
+    /// Its [identity](crate::model::record::identity).
     #[serde(default)]
     pub identity: String,
     /// Whether it is about liveness rather than safety.

@@ -5,13 +5,13 @@ use std::sync::Arc;
 use super::failed::Found;
 use super::generator::Generator;
 use super::report::Report;
-use crate::artifact::Artifact;
-use crate::backend::{Drill, Ended, Halt, Outcome, Play, Shrink};
-use crate::outcome::Failure;
-use crate::record::identity;
-use crate::replay;
-use crate::scenario::FaultSet;
-use crate::stop::Stop;
+use crate::analysis::artifact::Artifact;
+use crate::analysis::backend::{Drill, Ended, Halt, Outcome, Play, Shrink};
+use crate::analysis::replay;
+use crate::model::outcome::Failure;
+use crate::model::record::identity;
+use crate::model::scenario::FaultSet;
+use crate::running::stop::Stop;
 
 /// A failure that was looked at.
 #[derive(Debug)]

@@ -8,12 +8,11 @@ use firedrill_world::HostIx;
 
 use super::report::Report;
 use super::storage::StorageFaults;
-use super::tested::Fate;
-use super::tested::Tested;
-use crate::backend::{Drill, Halt};
-use crate::scenario::{FaultSet, FuzzOptions};
-use crate::steer::{self, Corpus, Drills, Summary};
-use crate::stop::Stop;
+use super::tested::{Fate, Tested};
+use crate::analysis::backend::{Drill, Halt};
+use crate::analysis::steer::{self, Corpus, Drills, Summary};
+use crate::model::scenario::{FaultSet, FuzzOptions};
+use crate::running::stop::Stop;
 
 /// See [`Draws::tester`].
 pub type Tester<'a, D> = Box<dyn FnMut(u64, &D, &mut dyn Iterator<Item = D>) -> Result<Tested, Halt> + 'a>;

@@ -1,9 +1,9 @@
 //! The expectations of a scenario that its random drills keep.
 
 use super::report::{Report, breaks};
-use crate::file::SourceFile;
+use crate::model::file::SourceFile;
 use crate::model::ordering::Gather;
-use crate::scenario::{Demands, Expect, InFuzz};
+use crate::model::scenario::{Demands, Expect, InFuzz};
 
 /// The expectations of the scenario that a campaign's drills are like, each in words and with what becomes of it.
 #[derive(Debug)]

@@ -36,4 +36,4 @@ pub(crate) use self::survival::{Counts, Standing, Survival};
 pub(crate) use self::tested::Attempt;
 pub use self::tested::{Coverage, Reach, Tested};
 pub(crate) use self::unchecked::{Gap, KeptDrill};
-pub use crate::page::campaign::page;
+pub use crate::output::page::campaign::page;

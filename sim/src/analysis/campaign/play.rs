@@ -12,13 +12,12 @@ use std::time::Duration;
 
 use super::generator::{Generator, Stops};
 use super::report::Report;
-use super::tested::Fate;
-use super::tested::Tested;
-use crate::backend::Halt;
+use super::tested::{Fate, Tested};
+use crate::analysis::backend::Halt;
 use crate::model::ordering::Gather;
-use crate::scenario::FaultSet;
-use crate::seeds::{Seeds, Shard};
-use crate::stop::{Stop, now};
+use crate::model::scenario::FaultSet;
+use crate::model::seeds::{Seeds, Shard};
+use crate::running::stop::{Stop, now};
 
 /// How often the caller is asked whether to go on.
 const ASK_EVERY: Duration = Duration::from_millis(100);

@@ -5,10 +5,10 @@ use std::time::Duration;
 use firedrill_world::micros;
 
 use super::failed::Rate;
-use crate::backend::Drill;
-use crate::outcome::Failure;
-use crate::scenario::{FindingOptions, SEEDS_UNMEASURED, Variant};
-use crate::stop::Stop;
+use crate::analysis::backend::Drill;
+use crate::model::outcome::Failure;
+use crate::model::scenario::{FindingOptions, SEEDS_UNMEASURED, Variant};
+use crate::running::stop::Stop;
 
 /// The seeds that are measured.
 const SAMPLES_MAX: u64 = 20;

@@ -16,10 +16,10 @@ use super::storage::Storage;
 use super::survival::Survival;
 use super::tested::{Coverage, Tested};
 use super::unchecked::Unchecked;
-use crate::outcome::Failure;
-use crate::record::basis::{self, Tally};
-use crate::seeds::{Seeds, Shard};
-use crate::steer::Summary;
+use crate::analysis::steer::Summary;
+use crate::model::outcome::Failure;
+use crate::model::record::basis::{self, Tally};
+use crate::model::seeds::{Seeds, Shard};
 
 /// The invariant that a drill breaks if it never ends, or is far busier than the others.
 pub(crate) const PROGRESS: &str = "progress";

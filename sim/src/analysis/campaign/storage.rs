@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::model::ordering::Gather;
-use crate::scenario::FaultSet;
+use crate::model::scenario::FaultSet;
 
 /// Fewer may be chance: leaving out a fault also changes the timing of the others.
 const FAILURES_MIN: u64 = 3;
@@ -34,12 +34,12 @@ pub(crate) struct Storage {
 
 impl Storage {
     pub(super) fn add(&mut self, StorageFaults { service, faults }: &StorageFaults) {
-        crate::record::basis::count(&mut self.failures, service, 1);
+        crate::model::record::basis::count(&mut self.failures, service, 1);
         self.faults.entry(service.clone()).or_default().0.extend(faults.0.iter().cloned());
     }
 
     pub(super) fn merge(&mut self, other: &Self) {
-        crate::record::basis::merge(&mut self.failures, &other.failures);
+        crate::model::record::basis::merge(&mut self.failures, &other.failures);
         self.skipped += other.skipped;
     }
 

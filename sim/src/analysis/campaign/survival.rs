@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 
 use super::tested::Tested;
 use super::unchecked::KeptDrill;
-use crate::fuzz::{Pair, Rota, round_length};
-use crate::record::basis::FAULTS;
-use crate::say::time;
-use crate::scenario::MEETS_WORK;
+use crate::model::record::basis::FAULTS;
+use crate::model::scenario::MEETS_WORK;
+use crate::model::text::say::time;
+use crate::running::fuzz::{Pair, Rota, round_length};
 
 /// The table of one campaign. It is empty for other systems.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -10,13 +10,13 @@ use serde::{Deserialize, Serialize};
 
 use super::failed::Found;
 use super::storage::StorageFaults;
-use crate::outcome::Failure;
-use crate::record::basis::{Basis, count, merge};
-use crate::record::{ExpectationState, NominalCost, Record};
-use crate::scenario::{FaultSet, FuzzOptions};
-use crate::shrink::Symptoms;
-use crate::steer::Reached;
-use crate::verdict::Waivers;
+use crate::analysis::shrink::Symptoms;
+use crate::analysis::steer::Reached;
+use crate::model::outcome::Failure;
+use crate::model::record::basis::{Basis, count, merge};
+use crate::model::record::{ExpectationState, NominalCost, Record};
+use crate::model::scenario::{FaultSet, FuzzOptions};
+use crate::model::verdict::Waivers;
 
 /// The result of one seed.
 #[derive(Debug, Clone, Default)]
@@ -28,7 +28,7 @@ pub struct Tested {
     pub venue: Cow<'static, str>,
     /// Why it failed, if it did.
     pub failure: Option<Failure>,
-    /// The [identity](crate::record::identity) of that.
+    /// The [identity](crate::model::record::identity) of that.
     pub identity: String,
     /// Whether that is about liveness.
     pub liveness: bool,

@@ -5,9 +5,9 @@ use std::collections::btree_map::Entry;
 
 use serde::{Deserialize, Serialize};
 
-use crate::record::basis::Basis;
-use crate::record::identity;
-use crate::verdict::{Cause, Evidence};
+use crate::model::record::basis::Basis;
+use crate::model::record::identity;
+use crate::model::verdict::{Cause, Evidence};
 
 /// The drills that missed one check for one reason.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -8,16 +8,16 @@ use serde::Serialize;
 
 use super::log;
 use super::suspects::{Certainty, Experiment, Suspect, Symptoms};
-use crate::clients;
-use crate::drill::{Driver, Options};
-use crate::inspect::{Aim, Evidence, HalfOpen, Look, Loss, Moment, Process, Sync};
+use crate::model::clients;
 use crate::model::ordering::OrderByKey;
-use crate::outcome::Entry;
-use crate::pool::{Lookahead, Pool, RunRequest};
-use crate::record::{BrokenRule, Detail, Event, EventKind, NoteKind, Record};
-use crate::say::{counted, seconds};
-use crate::scenario::{CONVERGES, DrillSpec, describe, without_steps};
-use crate::stop::Stop;
+use crate::model::outcome::Entry;
+use crate::model::record::{BrokenRule, Detail, Event, EventKind, NoteKind, Record};
+use crate::model::scenario::{CONVERGES, DrillSpec, describe, without_steps};
+use crate::model::text::say::{counted, seconds};
+use crate::running::drill::{Driver, Options};
+use crate::running::inspect::{Aim, Evidence, HalfOpen, Look, Loss, Moment, Process, Sync};
+use crate::running::pool::{Lookahead, Pool, RunRequest};
+use crate::running::stop::Stop;
 
 const CRASHES_MAX: usize = 2;
 /// How many other seeds, and drills with a step less, are tried for a run that passes.
@@ -115,7 +115,10 @@ impl Diagnosis {
             unsynced,
             silence,
             messages: (evidence.messages.iter().filter(|message| message.at_us <= failed_us))
-                .map(|message| Entry { text: crate::text::inert::line(&message.text), ..message.clone() })
+                .map(|message| Entry {
+                    text: crate::model::text::inert::line(&message.text),
+                    ..message.clone()
+                })
                 .collect(),
             compared_with,
             unusual: unusual.into_iter().flatten().filter(|line| line.at_us <= failed_us).collect(),
@@ -130,7 +133,7 @@ impl Diagnosis {
         let mut story = record.story.clone();
         let added = self.evidence.interrupted.iter().filter(|entry| entry.at_us < record.end.as_micros());
         story.extend(
-            added.map(|entry| Event { text: crate::text::inert::line(&entry.text), ..entry.clone() }),
+            added.map(|entry| Event { text: crate::model::text::inert::line(&entry.text), ..entry.clone() }),
         );
         story.order_by_key(|entry| entry.at_us);
         story

@@ -2,16 +2,16 @@
 
 use firedrill_world::HostIx;
 
-use crate::drill::Driver;
-use crate::file::Table;
-use crate::pool::{Pool, Reuse, RunRequest};
-use crate::record::Record;
-use crate::scenario::DrillSpec;
-use crate::scenario::stack::Section;
-use crate::shrink::Wanted;
-use crate::stop::Stop;
+use crate::analysis::shrink::Wanted;
+use crate::model::file::Table;
+use crate::model::record::Record;
+use crate::model::scenario::DrillSpec;
+use crate::model::scenario::stack::Section;
+use crate::running::drill::Driver;
+use crate::running::pool::{Pool, Reuse, RunRequest};
+use crate::running::stop::Stop;
 
-/// Plays a failed run again with the [kinder setting](crate::Note::Strict), if it has met one. Says how that ends.
+/// Plays a failed run again with the [kinder setting](crate::running::system::Note::Strict), if it has met one. Says how that ends.
 pub(crate) fn with_kinder_setting<S: Driver>(
     pool: &Pool<S>,
     scenario: &DrillSpec,

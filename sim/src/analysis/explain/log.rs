@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::model::ordering::Gather;
-use crate::outcome::Entry;
-use crate::record::{BrokenRule, Detail, Event, EventKind, NoteKind};
-use crate::say::general;
-use crate::scenario::DrillSpec;
+use crate::model::outcome::Entry;
+use crate::model::record::{BrokenRule, Detail, Event, EventKind, NoteKind};
+use crate::model::scenario::DrillSpec;
+use crate::model::text::say::general;
 
 /// Lines of a node before it goes down, and before the failure.
 const LAST_LINES: usize = 3;
@@ -102,7 +102,7 @@ pub(crate) fn telling(story: &[Event], broken: Option<&BrokenRule>, probes: &[St
             usize::from(entry.kind == EventKind::Output || matches!(entry.kind, EventKind::Exit(Some(_))));
         *times <= REPEATS_MAX || subjects.iter().any(|subject| mentions_it(&entry.text, subject))
     });
-    crate::record::entries(&kept)
+    crate::model::record::entries(&kept)
 }
 
 fn tokens(text: &str) -> Vec<&str> {

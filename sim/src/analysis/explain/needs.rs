@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use crate::drill::{Driver, Firing};
-use crate::pool::{Lookahead, Pool, RunRequest};
-use crate::record::{EventKind, Record};
-use crate::scenario::{DrillSpec, without_steps};
-use crate::shrink::Wanted;
-use crate::stop::Stop;
-use crate::why::Needs;
+use crate::analysis::shrink::Wanted;
+use crate::analysis::why::Needs;
+use crate::model::record::{EventKind, Firing, Record};
+use crate::model::scenario::{DrillSpec, without_steps};
+use crate::running::drill::Driver;
+use crate::running::pool::{Lookahead, Pool, RunRequest};
+use crate::running::stop::Stop;
 
 /// For each step, those whose nodes it only starts again.
 #[derive(Default)]
@@ -86,7 +86,7 @@ fn brings_back(scenario: &DrillSpec, record: &Record, step: usize) -> BTreeSet<u
                 named.peek().is_none() || named.any(|host| Some(scenario.name_of(host)) == node.as_deref());
             at.as_micros() <= down_us
                 && may_hit
-                && crate::fuzz::GOES_DOWN.contains(&action.verb.name)
+                && crate::running::fuzz::GOES_DOWN.contains(&action.verb.name)
                 && !action.is("restart")
         };
         record.firings[..place].iter().rfind(takes_down).map(|firing| firing.step.0)

@@ -9,14 +9,14 @@ use std::time::Duration;
 use firedrill_world::HostIx;
 use serde::Serialize;
 
-use crate::inspect::{ForgottenBy, HalfOpen, Loss, Repair, Sync};
 use crate::model::ordering::OrderByKey;
-use crate::outcome::{Entry, EntryKind};
-use crate::record::Record;
-use crate::say::{seconds, time};
-use crate::scenario::DrillSpec;
-use crate::scenario::stack::CHECK;
-use crate::text::{Secrets, inert};
+use crate::model::outcome::{Entry, EntryKind};
+use crate::model::record::Record;
+use crate::model::scenario::DrillSpec;
+use crate::model::scenario::stack::CHECK;
+use crate::model::text::say::{seconds, time};
+use crate::model::text::{Secrets, inert};
+use crate::running::inspect::{ForgottenBy, HalfOpen, Loss, Repair, Sync};
 
 /// Replays for one kind of suspect: somebody waits for the answer.
 const REPLAYS_MAX: usize = 8;

@@ -11,16 +11,16 @@ use std::time::Duration;
 
 use super::cause::Wanted;
 use super::plainer::{is_valid, shorter_wait};
-use crate::drill::{Driver, Options, recovery};
-use crate::fuzz::{Recovery, shape};
 use crate::model::ordering::OrderByKey;
-use crate::pool::{Lookahead, Pool, RunRequest};
-use crate::record::{Call, Record};
-use crate::scenario::{
+use crate::model::record::{Call, Record};
+use crate::model::scenario::{
     Breakpoint, DrillSpec, JITTER, Pattern, Start, Step, StepIx, Subject, Target, Trigger, Variant,
     earliest_with_breakpoints, without_steps,
 };
-use crate::stop::Stop;
+use crate::running::drill::{Driver, Options, recovery};
+use crate::running::fuzz::{Recovery, shape};
+use crate::running::pool::{Lookahead, Pool, RunRequest};
+use crate::running::stop::Stop;
 
 /// The variants that a drill is scored with, in each pass. The second is for failures that are too rare to show a gain in the first.
 const SAMPLES: [u64; 2] = [12, 36];

@@ -7,11 +7,9 @@ use std::collections::BTreeSet;
 
 use firedrill_world::Instant;
 
-use crate::drill::Firing;
-use crate::outcome::Failure;
-use crate::record::ClientWork;
-use crate::record::{Expectation, ExpectationState, Record, identity};
-use crate::scenario::{Action, CONVERGES, DrillSpec, Expect, Fact, LINEARIZABLE};
+use crate::model::outcome::Failure;
+use crate::model::record::{ClientWork, Expectation, ExpectationState, Firing, Record, identity};
+use crate::model::scenario::{Action, CONVERGES, DrillSpec, Expect, Fact, LINEARIZABLE};
 
 /// Which expectations were missed that had begun to count, by what they are about. One that never did says nothing of why others
 /// are missed.

@@ -20,23 +20,22 @@ mod tree;
 pub mod values;
 
 pub(crate) use self::anchor::anchor;
-pub(crate) use self::cause::{Symptoms, has_failure, missed_subjects};
-pub(crate) use self::cause::{Wanted, symptoms};
+pub(crate) use self::cause::{Symptoms, Wanted, has_failure, missed_subjects, symptoms};
 pub use self::search::{Search, minimize};
 pub use self::tree::{Edit, Part, Shape, Stage, Tree};
-pub use crate::library::{ShrunkDrill, is_same_failure, missed_expectations, shrink_drill};
+pub use crate::frontend::library::{ShrunkDrill, is_same_failure, missed_expectations, shrink_drill};
 use std::cell::Cell;
 use std::time::Duration;
 
 use self::reduce::Reducer;
 #[expect(deprecated, reason = "released items keep their paths")]
-pub use crate::compat::functions::{Shrunk, fails_alike, missed, shrink};
-use crate::drill::{Driver, Options, Unplayed};
-use crate::outcome::Failure;
-use crate::pool::{Pool, RunRequest};
-use crate::record::Record;
-use crate::scenario::DrillSpec;
-use crate::stop::Stop;
+pub use crate::frontend::compat::functions::{Shrunk, fails_alike, missed, shrink};
+use crate::model::outcome::Failure;
+use crate::model::record::Record;
+use crate::model::scenario::DrillSpec;
+use crate::running::drill::{Driver, Options, Unplayed};
+use crate::running::pool::{Pool, RunRequest};
+use crate::running::stop::Stop;
 
 /// How far shrinking goes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

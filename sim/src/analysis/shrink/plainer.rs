@@ -13,14 +13,14 @@ use super::script::{
 };
 use super::tree::{Edit, Part, Shape, Stage, Tree};
 use super::values::{Unit, visit};
-use crate::drill::Driver;
 use crate::model::ordering::Gather;
-use crate::record::Record;
-use crate::scenario::{
+use crate::model::record::Record;
+use crate::model::scenario::{
     Action, Breakpoint, ClientLoad, Dialect, DrillSpec, Fact, Host, Moment, Pattern, SEEDS_A_SETUP,
     SHARED_BOOT, Start, Step, Subject, Target, Trigger, Verb, earliest_with_breakpoints, made_up,
     without_steps,
 };
+use crate::running::drill::Driver;
 
 const HOSTS_STAGE: usize = 1;
 const NUMBERS_STAGE: usize = 7;

@@ -6,13 +6,13 @@ use std::time::Duration;
 use super::cause::Wanted;
 use super::plainer;
 use super::search::Search;
-use crate::drill::{self, Driver, Options, alike_until};
-use crate::fuzz::Recovery;
-use crate::outcome::Failure;
-use crate::pool::{Lookahead, Pool, Reuse, RunRequest};
-use crate::record::Record;
-use crate::scenario::{DrillSpec, without_steps};
-use crate::stop::{Decided, Stop};
+use crate::model::outcome::Failure;
+use crate::model::record::Record;
+use crate::model::scenario::{DrillSpec, without_steps};
+use crate::running::drill::{self, Driver, Options, alike_until};
+use crate::running::fuzz::Recovery;
+use crate::running::pool::{Lookahead, Pool, Reuse, RunRequest};
+use crate::running::stop::{Decided, Stop};
 
 /// How the run of a candidate ends.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

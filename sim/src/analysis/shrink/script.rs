@@ -6,8 +6,8 @@ use firedrill_world::micros;
 
 use super::numbers::TIMES;
 use super::tree::{Edit, Part};
-use crate::file::Form;
-use crate::scenario::{Act, Cast, Expect, Moment, Start, Step, Value, Window, earliest};
+use crate::model::file::Form;
+use crate::model::scenario::{Act, Cast, Expect, Moment, Start, Step, Value, Window, earliest};
 
 /// With more steps than this, there are too many pairs to try.
 const PAIRS_STEPS_MAX: usize = 16;

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::numbers::{COUNTS, OFFSETS, SHARES, TIMES};
-use crate::file::{Form, Key};
-use crate::scenario::Value;
+use crate::model::file::{Form, Key};
+use crate::model::scenario::Value;
 
 /// In what a value is counted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use crate::drill::Firing;
-use crate::scenario::Step;
+use crate::model::record::Firing;
+use crate::model::scenario::Step;
 
 /// How many earlier firings a firing is paired with at most.
 const NEIGHBOURS_MAX: usize = 16;

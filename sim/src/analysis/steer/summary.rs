@@ -2,8 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::say::count;
-use crate::say::counted;
+use crate::model::text::say::{count, counted};
 
 /// How much a campaign reached, and how long ago it last reached more.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

@@ -3,17 +3,16 @@
 use std::time::Duration;
 
 use super::drills::{Reached, faults, pairs};
-use crate::drill::Firing;
-use crate::fuzz::shape;
-use crate::record::Record;
-use crate::scenario::DrillSpec;
+use crate::model::record::{Firing, Record};
+use crate::model::scenario::DrillSpec;
+use crate::running::fuzz::shape;
 
 /// Two faults that are no further apart are a pair.
 pub(crate) const NEAR: Duration = Duration::from_secs(2);
 /// Words of an event or a state that count. The end of a long line of a log is detail.
 const WORDS_MAX: usize = 10;
 
-/// Of a run that was played with [`Options::TOLD`](crate::drill::Options::TOLD).
+/// Of a run that was played with [`Options::TOLD`](crate::running::drill::Options::TOLD).
 pub(crate) fn reached(scenario: &DrillSpec, record: &Record) -> Reached {
     let events = record.story.iter().filter(|entry| entry.node.is_some());
     let events = events.map(|entry| general(&entry.text, scenario));
@@ -39,7 +38,7 @@ pub(crate) fn reached(scenario: &DrillSpec, record: &Record) -> Reached {
 
 /// A text without numbers, names of hosts and dates. With them nearly every run would be new, and no campaign ever quiet.
 fn general(text: &str, scenario: &DrillSpec) -> String {
-    let mut words = crate::say::general(text, &scenario.host_names());
+    let mut words = crate::model::text::say::general(text, &scenario.host_names());
     words.truncate(WORDS_MAX);
     words.join(" ")
 }

@@ -6,7 +6,7 @@ use firedrill_world::{HostIx, Rng};
 
 use super::drills::Outline;
 use crate::model::ordering::OrderByKey;
-use crate::scenario::{Start, Step, Target, earliest};
+use crate::model::scenario::{Start, Step, Target, earliest};
 
 /// A step and its moment in milliseconds. For one that waits for an event, that is when it begins to wait.
 type Timed<E> = (u64, Step<E>);

@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::answer::{Difference, EventKind};
 use super::run::Run;
-use crate::drill::Change;
 use crate::model::ordering::{Gather, OrderByKey};
-use crate::say::{exact_seconds, without_numbers};
-use crate::scenario::StepIx;
+use crate::model::record::Change;
+use crate::model::scenario::StepIx;
+use crate::model::text::say::{exact_seconds, without_numbers};
 
 /// How many differences are reported.
 const DIFFERENCES_MAX: usize = 3;

@@ -8,9 +8,9 @@ use firedrill_world::Instant;
 
 use super::answer::{Needs, Point, Varied};
 use super::run::{Broken, Run, Symptom};
-use crate::drill::Branch;
-use crate::stop::{Decided, Stop};
-use crate::system::Apart;
+use crate::running::drill::Branch;
+use crate::running::stop::{Decided, Stop};
+use crate::running::system::Apart;
 
 /// A drill that can be played again and again.
 pub trait Replay: Sync {
@@ -38,7 +38,7 @@ pub trait Replay: Sync {
         None
     }
 
-    /// As [`System::apart`](crate::System::apart).
+    /// As [`System::apart`](crate::running::system::System::apart).
     fn apart(&self) -> Option<Apart> {
         None
     }

@@ -1,6 +1,6 @@
 //! When did a failure become inevitable?
 //!
-//! A failing drill is replayed up to many moments. From each, it gets many [other futures](crate::drill::Branch), and the share of
+//! A failing drill is replayed up to many moments. From each, it gets many [other futures](crate::running::drill::Branch), and the share of
 //! them that still fail is the chance of failure at that moment. Where the chance jumps, something was decided.
 //!
 //! There are two curves. On one only luck varies, which shows a race sharply. On the other the remaining steps vary too, which shows
@@ -24,12 +24,12 @@ use self::futures::Futures;
 pub use self::futures::Replay;
 use self::jumps::{CERTAIN, GRAIN_US, LIKELY, Rise, Search, Stretch};
 pub use self::run::Run;
-use crate::drill::Change;
 use crate::model::ordering::OrderByKey;
-use crate::say::{seconds, without_numbers};
-use crate::scenario::StepIx;
-use crate::stop::Stop;
-pub use crate::terminal::why::told;
+use crate::model::record::Change;
+use crate::model::scenario::StepIx;
+use crate::model::text::say::{seconds, without_numbers};
+pub use crate::output::terminal::why::told;
+use crate::running::stop::Stop;
 
 /// How many events of a jump are reported.
 const EVENTS_MAX: usize = 5;

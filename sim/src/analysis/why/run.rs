@@ -3,13 +3,12 @@
 use serde::{Deserialize, Serialize};
 
 use super::answer::{Event, EventKind};
-use crate::drill::{Change, Firing};
 use crate::model::ordering::OrderByKey;
-use crate::outcome::{Entry, EntryKind, ExpectationResult, Violation};
-use crate::record::trace::{Fate, Request, Trace};
-use crate::record::{BrokenRule, Expectation, ExpectationState, Record};
-use crate::say::time;
-use crate::scenario::StepIx;
+use crate::model::outcome::{Entry, EntryKind, ExpectationResult, Violation};
+use crate::model::record::trace::{Fate, Request, Trace};
+use crate::model::record::{BrokenRule, Change, Expectation, ExpectationState, Firing, Record};
+use crate::model::scenario::StepIx;
+use crate::model::text::say::time;
 
 /// How a run ended, and, where that was asked for, what happened in it.
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]

@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::answer::{Curve, Jump, Needs, Point, Varied, Why};
-use crate::say::span;
-use crate::say::{counted, names, seconds};
+use crate::model::text::say::{counted, names, seconds, span};
 
 /// From this chance on, little is left to decide.
 const NEARLY_ALL_PERCENT: usize = 90;

@@ -9,16 +9,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::called::name;
 use super::shell::quoted;
-use crate::backend::Backend;
-use crate::campaign::{Failed, Found, GOALS_FROM_SEEDS, Gap, KeptDrill, Report, Terms, untested};
-use crate::exit::Exit;
+use crate::adapters::interface::Backend;
+use crate::analysis::campaign::{Failed, Found, GOALS_FROM_SEEDS, Gap, KeptDrill, Report, Terms, untested};
+use crate::model::exit::Exit;
+use crate::model::record::{Conclusion, identity};
+use crate::model::seeds::Shard;
+use crate::model::text::say::{self, Fact, count, moment};
+use crate::model::verdict::Evidence;
+use crate::output::results::{Case, Finding, Place, RULES, Results, Rule, Verdict, WARNING, from_root};
 use crate::output::survival::SurvivalTable;
-use crate::record::{Conclusion, identity};
-use crate::results::{Case, Fact, Finding, Place, RULES, Results, Rule, Verdict, WARNING, from_root};
-use crate::say;
-use crate::seeds::Shard;
-use crate::terminal::style::{count, moment, plural};
-use crate::verdict::Evidence;
+use crate::output::terminal::style::plural;
 
 /// Most seeds, and most shards, that a finding names.
 const NAMED_MAX: usize = 10;
@@ -108,7 +108,7 @@ impl<'a> CampaignResult<'a> {
     }
 
     pub(super) fn page(&self) -> String {
-        crate::page::campaign::page_with_verdict(
+        crate::output::page::campaign::page_with_verdict(
             self.report,
             &self.terms,
             self.folder,

@@ -12,12 +12,12 @@ use super::look::LookArgs;
 use super::options::{CampaignArgs, CaseArgs, RunFormat, StoryFormat, cores, jobs, seed, time};
 use super::topics;
 use super::why::SearchArgs;
-use crate::backend::Backend;
-use crate::file::has_extension;
-use crate::results::Format;
-use crate::scenario::stack::WORKLOADS;
-use crate::seeds::{SEEDS_VAR, Seeds};
-use crate::terminal::Speed;
+use crate::adapters::interface::Backend;
+use crate::model::file::has_extension;
+use crate::model::scenario::stack::WORKLOADS;
+use crate::model::seeds::{SEEDS_VAR, Seeds};
+use crate::output::results::Format;
+use crate::output::terminal::Speed;
 
 /// Where to look for scenarios by default.
 pub(crate) const SCENARIOS: &str = "scenarios";

@@ -8,18 +8,18 @@ use std::sync::Arc;
 use serde_json::json;
 
 use super::called::name;
-use super::files;
 use super::options::StoryFormat;
 use super::played::Played;
 use super::shell::quoted;
-use super::text;
-use crate::artifact::{self, Artifact, ArtifactError};
-use crate::backend::{Backend, Drill, Halt, Outcome, Play, Settings, Source};
-use crate::exit::Exit;
-use crate::file::{Table, has_extension};
-use crate::replay::{self, Comparison};
-use crate::scenario::{Demands, FindingOptions, Variant};
-use crate::stop::{Stop, now};
+use super::{files, text};
+use crate::adapters::interface::Backend;
+use crate::analysis::artifact::{self, Artifact, ArtifactError};
+use crate::analysis::backend::{Drill, Halt, Outcome, Play, Settings, Source};
+use crate::analysis::replay::{self, Comparison};
+use crate::model::exit::Exit;
+use crate::model::file::{Table, has_extension};
+use crate::model::scenario::{Demands, FindingOptions, Variant};
+use crate::running::stop::{Stop, now};
 
 /// One call of the command.
 pub(super) struct Context<'a> {
@@ -118,7 +118,7 @@ impl<'a> Context<'a> {
     pub(super) fn artifact(&self, path: &Path) -> Result<Case<'a>, Halt> {
         let (shown, json) = (path.display().to_string(), artifact::read(path)?);
         let recorded = Artifact::from_json(&json, &shown).map_err(|error| {
-            if serde_json::from_str::<crate::campaign::Report>(&json).is_err() {
+            if serde_json::from_str::<crate::analysis::campaign::Report>(&json).is_err() {
                 return Halt::from(error);
             }
             let advice = "name a file that the campaign kept, or read the report with `merge`";

@@ -16,17 +16,17 @@ use super::cli::{self, Cli, Command};
 use super::context::Context;
 
 use super::shell::quoted;
-use super::text;
 use super::{
-    explain, fuzz, init, keep, list, look, merge, replay, run as running, shrink, topics, usage, why,
+    explain, fuzz, init, keep, list, look, merge, replay, run as running, shrink, text, topics, usage, why,
 };
-use crate::backend::{Backend, Call, Halt, Settings};
-use crate::drill::is_outcome;
-use crate::exit::Exit;
+use crate::adapters::interface::{Backend, Call};
+use crate::analysis::backend::{Halt, Settings};
+use crate::model::exit::Exit;
+use crate::running::drill::is_outcome;
 
-use crate::stop::Stop;
-use crate::system::System;
-use crate::systems;
+use crate::adapters::systems;
+use crate::running::stop::Stop;
+use crate::running::system::System;
 
 /// Reads the command line, does what it says, and returns the exit code.
 pub fn main<S: System>(system: &S) -> ExitCode {

@@ -12,10 +12,11 @@ use super::played::Played;
 use super::seeds::single_run;
 use super::text::{self, Detail, Page};
 use super::{files, json, look};
-use crate::backend::{Focus, Halt, Head, Play};
-use crate::exit::Exit;
-use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, paint};
-use crate::terminal::{self, wrap::hanging};
+use crate::analysis::backend::{Focus, Halt, Head, Play};
+use crate::model::exit::Exit;
+use crate::output::terminal;
+use crate::output::terminal::style::{BAD, FAINT, GOOD, STRONG, paint};
+use crate::output::terminal::wrap::hanging;
 
 /// Runs the drill that the arguments name and tells its story.
 pub(super) fn explain(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
@@ -38,7 +39,7 @@ fn tell(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
         let advice = "`run --verbose` shows every line of our cluster";
         return Err(format!("--on, --from and --until are for programs and state machines; {advice}").into());
     }
-    let began = crate::stop::now();
+    let began = crate::running::stop::now();
     let (outcome, story) = context.guarded(&case, "explain", &how, || case.drill.explain(&how))?;
     let played = context.played(&case, "explain", outcome, None, began.elapsed())?;
 

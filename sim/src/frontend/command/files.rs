@@ -1,12 +1,11 @@
 //! From arguments to scenario files, and what to print when there are none.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use super::called::name;
-use crate::backend::Halt;
-use crate::file::{self, Found, has_extension, nearest, refusal};
+use crate::analysis::backend::Halt;
+use crate::model::file::{self, Found, has_extension, nearest, refusal};
 
 /// Where `init` puts scenarios.
 const SCENARIOS: &str = "scenarios";

@@ -12,17 +12,18 @@ use std::time::Duration;
 use super::called::{self, is_test};
 use super::folder::Folder;
 use super::text;
-use crate::backend::{Backend, Halt, Play};
-use crate::campaign::{
+use crate::adapters::interface::Backend;
+use crate::analysis::backend::{Halt, Play};
+use crate::analysis::campaign::{
     self, CauseGroup, Causes, Draft, Failed, Found, Generator, KeptDrill, Report, Suspect,
 };
-use crate::file::refusal;
-use crate::pool::side_by_side;
-use crate::record::identity;
-use crate::scenario::{FaultSet, FindingOptions, with_backend};
-use crate::shrink::Symptoms;
-use crate::stop::{Allowance, Stop};
-use crate::terminal::style::{FAINT, paint};
+use crate::analysis::shrink::Symptoms;
+use crate::model::file::refusal;
+use crate::model::record::identity;
+use crate::model::scenario::{FaultSet, FindingOptions, with_backend};
+use crate::output::terminal::style::{FAINT, paint};
+use crate::running::pool::side_by_side;
+use crate::running::stop::{Allowance, Stop};
 
 /// The seeds of one rule whose causes are looked for. Each identity gets at least one.
 const SEEDS_PER_RULE: usize = 5;

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
-use crate::artifact::Artifact;
-use crate::campaign::Found;
+use crate::analysis::artifact::Artifact;
+use crate::analysis::campaign::Found;
 
 /// `name`, `name-2`, `name-3` and so on.
 pub(crate) fn numbered(name: &str) -> impl Iterator<Item = String> {

@@ -4,10 +4,10 @@ use super::called::name;
 use super::played::Played;
 use super::shell::quoted;
 use super::text::{Detail, Page};
-use crate::backend::RunSummary;
-use crate::record::{Conclusion, Record};
-use crate::scenario::DrillSpec;
-use crate::systems;
+use crate::adapters::systems;
+use crate::analysis::backend::RunSummary;
+use crate::model::record::{Conclusion, Record};
+use crate::model::scenario::DrillSpec;
 
 /// Judges a run that the library has played, as `run` would.
 fn judged(scenario: &DrillSpec, record: Record) -> Played {
@@ -33,6 +33,6 @@ pub(crate) fn story_of(scenario: &DrillSpec, record: Record, is_verbose: bool) -
         format!("{} run {} --seed {}", name(), quoted(played.head.path()), played.outcome.record.seed);
 
     let detail = if is_verbose { Detail::Whole } else { Detail::Folded };
-    let page = Page { played: &played, detail, cells: crate::terminal::cells() };
+    let page = Page { played: &played, detail, cells: crate::output::terminal::cells() };
     anstream::adapter::strip_str(&page.to_string()).to_string()
 }

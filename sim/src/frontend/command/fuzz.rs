@@ -16,18 +16,18 @@ use super::context::Context;
 use super::findings::Findings;
 use super::pace::{Hangs, Meter};
 use super::{files, text};
-use crate::backend::{Backend, Halt, Outcome, Play, Request, Source};
-use crate::campaign::{self, Failed, Generator, Plan, Progress, Report, Wish};
-use crate::exit::Exit;
-use crate::record::Record;
-use crate::replay::{self, Comparison};
+use crate::adapters::interface::{Backend, Request};
+use crate::analysis::backend::{Halt, Outcome, Play, Source};
+use crate::analysis::campaign::{self, Failed, Generator, Plan, Progress, Report, Wish};
+use crate::analysis::replay::{self, Comparison};
+use crate::model::exit::Exit;
+use crate::model::record::Record;
+use crate::model::scenario::stack::SETUP;
+use crate::model::scenario::{KnownFailure, USUAL_SEEDS};
+use crate::model::seeds::Seeds;
+use crate::output::terminal::style::{BAD, FAINT, paint};
 use crate::running::progress;
-use crate::scenario::KnownFailure;
-use crate::scenario::USUAL_SEEDS;
-use crate::scenario::stack::SETUP;
-use crate::seeds::Seeds;
-use crate::stop::{Allowance, now};
-use crate::terminal::style::{BAD, FAINT, paint};
+use crate::running::stop::{Allowance, now};
 
 /// The nominal cost for which a test shrinks its findings.
 const TEST_SHRINKS_FOR: Duration = Duration::from_secs(60);
@@ -67,8 +67,8 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
         faults: &args.faults,
         stop: &context.stop,
     };
-    let shows_progress =
-        !options.quiet && like.as_ref().is_some_and(|like| crate::backend::names_program(&like.table()));
+    let shows_progress = !options.quiet
+        && like.as_ref().is_some_and(|like| crate::analysis::backend::names_program(&like.table()));
     let generator = progress::shown(shows_progress.then_some("survey without faults"), || {
         backend.generator(request, context.err)
     })?;
@@ -164,10 +164,11 @@ fn own_campaign(context: &Context<'_>) -> Option<String> {
     let entries = [".", "scenarios", "drills"].into_iter().flat_map(std::fs::read_dir).flatten().flatten();
     let paths: BTreeSet<PathBuf> = entries
         .map(|entry| entry.path())
-        .filter(|path| crate::file::has_extension(path, "toml") && path.is_file())
+        .filter(|path| crate::model::file::has_extension(path, "toml") && path.is_file())
         .collect();
-    let is_of_programs =
-        |path: &&PathBuf| Source::read(path).is_ok_and(|file| crate::backend::names_program(&file.table()));
+    let is_of_programs = |path: &&PathBuf| {
+        Source::read(path).is_ok_and(|file| crate::analysis::backend::names_program(&file.table()))
+    };
 
     if let Some(drill) = paths.iter().find(is_of_programs) {
         Some(format!("{} fuzz {}", context.program, super::shell::quoted(&drill.to_string_lossy())))
@@ -181,7 +182,7 @@ fn own_campaign(context: &Context<'_>) -> Option<String> {
 /// The runs to play, for so many crash points.
 fn crash_points(all: Option<u64>, asked: Option<Seeds>) -> Result<Seeds, String> {
     let all = all.ok_or("--crash-points is for drills of programs, and this file has none; leave it out")?;
-    let all = all * crate::fuzz::CrashPoints::RUNS_PER_POINT;
+    let all = all * crate::running::fuzz::CrashPoints::RUNS_PER_POINT;
     let Seeds { from, to } = asked.unwrap_or(Seeds::ENDLESS);
     match all {
         0 => Err("this drill has no crash point: no host that may lose power changes a file or sends anything; give it clients, or allow \

@@ -20,13 +20,14 @@ use self::workflow::{Subject, workflow};
 use super::cli::InitArgs;
 use super::context::Context;
 use super::shell::quoted;
-use crate::backend::{Halt, Starter, Template};
-use crate::exit::Exit;
-use crate::file::refusal;
-use crate::scenario::with_backend;
-use crate::starter;
-use crate::terminal::style::{ASKED, BAD, FAINT, GOOD, STRONG, paint};
-use crate::terminal::wrap::padded;
+use crate::adapters::interface::{Starter, Template};
+use crate::analysis::backend::Halt;
+use crate::frontend::starter;
+use crate::model::exit::Exit;
+use crate::model::file::refusal;
+use crate::model::scenario::with_backend;
+use crate::output::terminal::style::{ASKED, BAD, FAINT, GOOD, STRONG, paint};
+use crate::output::terminal::wrap::padded;
 
 /// Drills of a system of the reader's own.
 fn of_a_system() -> Starter {

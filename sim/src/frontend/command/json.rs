@@ -7,11 +7,11 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::played::Played;
-use crate::backend::Outcome;
-use crate::campaign::Report;
-use crate::outcome::ExpectationResult;
-use crate::record::{Conclusion, entries};
-use crate::replay::{Difference, EventDifference};
+use crate::analysis::backend::Outcome;
+use crate::analysis::campaign::Report;
+use crate::analysis::replay::{Difference, EventDifference};
+use crate::model::outcome::ExpectationResult;
+use crate::model::record::{Conclusion, entries};
 
 /// One drill that ran.
 pub(super) fn run(played: &Played) -> Value {

@@ -8,9 +8,9 @@ use super::context::Context;
 use super::files;
 use super::folder::Folder;
 use super::shell::quoted;
-use crate::backend::{Halt, Source};
-use crate::exit::Exit;
-use crate::file::{has_extension, refusal};
+use crate::analysis::backend::{Halt, Source};
+use crate::model::exit::Exit;
+use crate::model::file::{has_extension, refusal};
 
 /// `firedrill keep`.
 #[derive(Debug, Args)]

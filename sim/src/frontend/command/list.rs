@@ -8,11 +8,12 @@ use clap::ArgMatches;
 use super::cli::SCENARIOS;
 use super::context::Context;
 use super::{files, text};
-use crate::backend::Halt;
-use crate::exit::Exit;
-use crate::file::Found;
-use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, paint, plural};
-use crate::terminal::{self, wrap::hanging};
+use crate::analysis::backend::Halt;
+use crate::model::exit::Exit;
+use crate::model::file::Found;
+use crate::output::terminal;
+use crate::output::terminal::style::{BAD, FAINT, GOOD, STRONG, paint, plural};
+use crate::output::terminal::wrap::hanging;
 
 /// Checks each file without running it.
 pub(super) fn validate(context: &mut Context<'_>, paths: &[PathBuf]) -> Result<Exit, Halt> {

@@ -11,12 +11,12 @@ use super::context::{Case, Context};
 use super::files;
 use super::options::{self, CaseArgs};
 use super::seeds::single_run;
-use crate::backend::{Halt, Head, Play};
-use crate::exit::Exit;
-use crate::inspect::{Aim, Look, Moment};
-use crate::say::seconds;
-use crate::scenario::StepIx;
-use crate::terminal::{self, processes};
+use crate::analysis::backend::{Halt, Head, Play};
+use crate::model::exit::Exit;
+use crate::model::scenario::StepIx;
+use crate::model::text::say::seconds;
+use crate::output::terminal::{self, processes};
+use crate::running::inspect::{Aim, Look, Moment};
 
 /// `firedrill look`.
 #[derive(Debug, Clone, Args)]
@@ -115,7 +115,7 @@ pub(super) fn look(context: &mut Context<'_>, args: &LookArgs) -> Result<Exit, H
             let by_number = step.parse::<usize>().ok().filter(|number| (1..=head.steps).contains(number));
             let step =
                 inspected.step(step).or(by_number.map(|number| StepIx(number - 1))).ok_or_else(|| {
-                    let steps = crate::say::counted(head.steps, "step");
+                    let steps = crate::model::text::say::counted(head.steps, "step");
                     format!("{} has no step `{step}`; it has {steps}, which count from 1", head.path())
                 })?;
             Moment::Step(step)

@@ -10,9 +10,8 @@
 //! Absent: playing drills, and changing the reports. A report that cannot be merged is refused as a whole, with
 //! advice.
 
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
+use std::{fs, io};
 
 use serde::Deserialize;
 
@@ -21,12 +20,12 @@ use super::cli::MergeArgs;
 use super::context::Context;
 use super::folder::Folder;
 use super::{files, text};
-use crate::backend::Halt;
-use crate::campaign::{FORMAT, Found, MergeError, Report};
-use crate::exit::Exit;
-use crate::file::refusal;
-use crate::results::Format;
-use crate::terminal::style::{BAD, paint};
+use crate::analysis::backend::Halt;
+use crate::analysis::campaign::{FORMAT, Found, MergeError, Report};
+use crate::model::exit::Exit;
+use crate::model::file::refusal;
+use crate::output::results::Format;
+use crate::output::terminal::style::{BAD, paint};
 
 /// Where `fuzz` writes findings.
 const FINDINGS: &str = "findings";

@@ -1,6 +1,6 @@
-//! The command: everything that firedrill does, for any [back ends](crate::backend).
+//! The command: everything that firedrill does, for any [back ends](crate::analysis::backend).
 //!
-//! A test target has it already: see [`drills`](crate::drills). A binary of its own is one line:
+//! A test target has it already: see [`drills`](super::harness::drills). A binary of its own is one line:
 //!
 //! ```no_run
 //! # use firedrill::{Boot, Effects, Input, Machine, Now, System};
@@ -70,6 +70,6 @@ pub use self::shell::quoted;
 #[doc(hidden)]
 pub use self::why::SearchArgs;
 #[expect(deprecated, reason = "released items keep their paths")]
-pub use crate::compat::functions::told;
-pub use crate::library::story;
-pub use crate::terminal::render;
+pub use super::compat::functions::told;
+pub use super::library::story;
+pub use crate::output::terminal::render;

@@ -9,10 +9,10 @@ use clap::builder::PossibleValue;
 use clap::{Args, ValueEnum};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use crate::page::Drawing;
-use crate::results::Format;
-use crate::seeds::{Seeds, SeedsError, Shard};
-use crate::steer::{self, Steering};
+use crate::analysis::steer::{self, Steering};
+use crate::model::record::Drawing;
+use crate::model::seeds::{Seeds, SeedsError, Shard};
+use crate::output::results::Format;
 
 /// Most simulations at a time: each is a thread of its own, and machines have hundreds of cores at most.
 pub const JOBS_MAX: u16 = 1_024;

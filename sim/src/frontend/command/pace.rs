@@ -5,10 +5,10 @@ use std::io::{self, IsTerminal, Write};
 use std::time::{Duration, Instant};
 
 use super::bar::{ProgressBar, bar};
-use crate::drill::is_stuck;
-use crate::stall::Stall;
-use crate::stop::now;
-use crate::terminal::style::{count, span};
+use crate::model::text::say::{count, span};
+use crate::running::drill::is_stuck;
+use crate::running::stall::Stall;
+use crate::running::stop::now;
 
 /// A seed that runs for longer than this hangs: the slowest drill takes seconds.
 const HANGS_AFTER: Duration = Duration::from_secs(180);

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use crate::backend::{Head, Outcome, RunSummary};
-use crate::exit::Exit;
-use crate::record::Conclusion;
-use crate::replay::{Comparison, Difference};
-use crate::results::{self, Case, Fact, JudgedDrill};
-use crate::say;
-use crate::scenario::{CHECKED, Demands, MEETS_WORK};
-use crate::verdict::Waivers;
+use crate::analysis::backend::{Head, Outcome, RunSummary};
+use crate::analysis::replay::{Comparison, Difference};
+use crate::model::exit::Exit;
+use crate::model::record::Conclusion;
+use crate::model::scenario::{CHECKED, Demands, MEETS_WORK};
+use crate::model::text::say::{self, Fact};
+use crate::model::verdict::Waivers;
+use crate::output::results::{self, Case, JudgedDrill};
 
 /// One drill that ran.
 pub(super) struct Played {

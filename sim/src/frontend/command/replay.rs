@@ -13,10 +13,10 @@ use super::context::Context;
 use super::options::StoryFormat;
 use super::text::replay::{Change, Line, Page, Replayed};
 use super::{files, json};
-use crate::backend::Halt;
-use crate::exit::Exit;
-use crate::file::{Found, has_extension};
-use crate::replay::{self, Comparison};
+use crate::analysis::backend::Halt;
+use crate::analysis::replay::{self, Comparison};
+use crate::model::exit::Exit;
+use crate::model::file::{Found, has_extension};
 
 /// Replays every file that the arguments name.
 pub(super) fn replay(context: &mut Context<'_>, args: &ReplayArgs) -> Result<Exit, Halt> {
@@ -47,7 +47,7 @@ pub(super) fn replay(context: &mut Context<'_>, args: &ReplayArgs) -> Result<Exi
                     StoryFormat::Text => write!(
                         context.out,
                         "{}",
-                        Page { replayed: &replayed, cells: crate::terminal::cells() }
+                        Page { replayed: &replayed, cells: crate::output::terminal::cells() }
                     )?,
                 }
                 replayed.exit()

@@ -14,16 +14,19 @@ use super::options::{RunFormat, StoryFormat};
 use super::played::Played;
 use super::text::{self, Detail, Line, Page, Summary};
 use super::{files, json, seeds};
-use crate::backend::{Backend, Halt, Play};
-use crate::clients;
-use crate::cost::Costs;
-use crate::exit::Exit;
-use crate::file::{Found, has_extension};
-use crate::pool::in_order;
-use crate::results::{self, Format, RULES};
-use crate::terminal::style::{FAINT, count, paint};
-use crate::terminal::timeline::Fold;
-use crate::terminal::{self, wrap::width};
+use crate::adapters::interface::Backend;
+use crate::analysis::backend::{Halt, Play};
+use crate::model::clients;
+use crate::model::exit::Exit;
+use crate::model::file::{Found, has_extension};
+use crate::model::text::say::count;
+use crate::output::results::{self, Format, RULES};
+use crate::output::terminal;
+use crate::output::terminal::style::{FAINT, paint};
+use crate::output::terminal::timeline::Fold;
+use crate::output::terminal::wrap::width;
+use crate::running::cost::Costs;
+use crate::running::pool::in_order;
 
 /// Runs everything that the arguments name.
 pub(super) fn run(context: &mut Context<'_>, args: &RunArgs, jobs: usize) -> Result<Exit, Halt> {
@@ -68,13 +71,13 @@ pub(super) fn run(context: &mut Context<'_>, args: &RunArgs, jobs: usize) -> Res
     let work = |(file, loaded): (_, Result<(Case<'_>, bool), Halt>)| {
         (
             file,
-            crate::cost::measured(args.verbose, || {
+            crate::running::cost::measured(args.verbose, || {
                 loaded.and_then(|(case, twice)| play(args, &mut silent(), &case, twice))
             }),
         )
     };
 
-    let began = crate::stop::now();
+    let began = crate::running::stop::now();
     let mut gravest = None;
     let mut left = found.len();
     let end = in_order(cases.into_iter(), jobs, work, |(file, (played, costs)): (&Found, _)| {

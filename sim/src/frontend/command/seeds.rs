@@ -3,13 +3,12 @@
 use std::path::Path;
 
 use super::context::{Case, Context};
-use crate::backend::Play;
-use crate::backend::{Halt, TrialResult};
-use crate::outcome::Failure;
-use crate::record::basis::Basis;
-use crate::scenario::SEEDS_UNMEASURED;
-use crate::seeds::Seeds;
-use crate::stop::Stop;
+use crate::analysis::backend::{Halt, Play, TrialResult};
+use crate::model::outcome::Failure;
+use crate::model::record::basis::Basis;
+use crate::model::scenario::SEEDS_UNMEASURED;
+use crate::model::seeds::Seeds;
+use crate::running::stop::Stop;
 
 /// A finding gets this many seeds before it is called stale, and `fails` before its defect is called fixed.
 const TRIES_MIN: u64 = SEEDS_UNMEASURED;

@@ -13,13 +13,13 @@ use super::findings::{stages, usual_allowance};
 use super::pace::LINE_EVERY;
 use super::seeds::single_run;
 use super::shell::quoted;
-use crate::backend::{Ended, Halt, Play, Shrink, Shrunk, Size};
-use crate::campaign::measure;
-use crate::exit::Exit;
-use crate::say::counted;
-use crate::scenario::with_backend;
-use crate::stop::{Allowance, Stop, now};
-use crate::terminal::style::{FAINT, STRONG, paint};
+use crate::analysis::backend::{Ended, Halt, Play, Shrink, Shrunk, Size};
+use crate::analysis::campaign::measure;
+use crate::model::exit::Exit;
+use crate::model::scenario::with_backend;
+use crate::model::text::say::counted;
+use crate::output::terminal::style::{FAINT, STRONG, paint};
+use crate::running::stop::{Allowance, Stop, now};
 
 /// The longest name of a scenario.
 const NAME_BYTES_MAX: usize = 64;

@@ -6,10 +6,12 @@ use std::io::Write;
 
 use clap::builder::PossibleValuesParser;
 
-use crate::backend::{Backend, Halt, Topic};
-use crate::exit::Exit;
-use crate::terminal::style::{STRONG, paint};
-use crate::terminal::{self, wrap::wrap};
+use crate::adapters::interface::{Backend, Topic};
+use crate::analysis::backend::Halt;
+use crate::model::exit::Exit;
+use crate::output::terminal;
+use crate::output::terminal::style::{STRONG, paint};
+use crate::output::terminal::wrap::wrap;
 
 /// The topics of every back end.
 const TOPICS: [Topic; 4] = [

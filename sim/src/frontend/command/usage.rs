@@ -8,8 +8,8 @@ use std::ffi::OsString;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use clap::{Command, Error};
 
-use crate::file::nearest;
-use crate::terminal::style::plural;
+use crate::model::file::nearest;
+use crate::output::terminal::style::plural;
 
 /// Longest list of values that is printed; longer ones have to be looked up.
 const VALUES_MAX: usize = 12;

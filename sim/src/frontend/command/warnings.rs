@@ -4,8 +4,8 @@ use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::io::Write as _;
 
-use crate::exit::Exit;
-use crate::results::{Level, Results};
+use crate::model::exit::Exit;
+use crate::output::results::{Level, Results};
 
 thread_local! {
     static IS_HIDDEN: Cell<bool> = const { Cell::new(false) };

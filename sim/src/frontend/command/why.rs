@@ -14,13 +14,15 @@ use super::options::{StoryFormat, cores, jobs};
 use super::pace::Meter;
 use super::seeds::single_run;
 use super::{files, text};
-use crate::backend::{Halt, Play};
-use crate::drill::Branch;
-use crate::exit::Exit;
-use crate::record::Conclusion;
-use crate::stop::now;
-use crate::terminal::{self, style::span};
-use crate::why::{Effort, Replay, Run, Why, told};
+use crate::analysis::backend::{Halt, Play};
+use crate::analysis::why::{Effort, Replay, Run, Why};
+use crate::model::exit::Exit;
+use crate::model::record::Conclusion;
+use crate::model::text::say::span;
+use crate::output::terminal;
+use crate::output::terminal::why::told;
+use crate::running::drill::Branch;
+use crate::running::stop::now;
 
 /// Moments and futures, by default and for drills that are too slow for that.
 const EFFORTS: [(u16, u16); 3] = [(40, 50), (8, 40), (4, 30)];
@@ -67,7 +69,11 @@ impl SearchArgs {
         err: &mut dyn Write,
     ) -> io::Result<Option<Why>> {
         let why = if original.has_failed() {
-            crate::why::why(drill, original, self.effort(self.time_of_future(drill), PATIENCE / 2, err)?)
+            crate::analysis::why::why(
+                drill,
+                original,
+                self.effort(self.time_of_future(drill), PATIENCE / 2, err)?,
+            )
         } else {
             None
         };
@@ -198,7 +204,13 @@ pub(super) fn why(
                 let (meter, err) = &mut *meter.borrow_mut();
                 meter.tell(futures as u64, 0, *err);
             };
-            let why = crate::why::until(&*drill, (&original, needs), effort, (futures_max, &stop), &progress);
+            let why = crate::analysis::why::until(
+                &*drill,
+                (&original, needs),
+                effort,
+                (futures_max, &stop),
+                &progress,
+            );
             meter.borrow().0.clear();
             why
         }

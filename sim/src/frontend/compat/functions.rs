@@ -3,18 +3,21 @@
 use std::collections::BTreeSet;
 
 use super::scenario::{Scenario, dialect};
-use crate::command;
-use crate::drill::{self, Options, Outcome, Parting};
-use crate::file::Report;
-use crate::fuzz::{self, Limits, Played};
-use crate::outcome::Failure;
-use crate::page::{self, Drawing};
-use crate::scenario::{DrillSpec, Vocabulary};
-use crate::schema::schema_of;
-use crate::seeds::Seeds;
-use crate::shrink::{self, ShrinkLimits, ShrunkDrill};
-use crate::steer::Corpus;
-use crate::system::System;
+use crate::analysis::shrink::{self, ShrinkLimits};
+use crate::analysis::steer::Corpus;
+use crate::frontend::command;
+use crate::frontend::library::campaign::{Limits, Played};
+use crate::frontend::library::{Outcome, ShrunkDrill};
+use crate::model::file::Report;
+use crate::model::outcome::Failure;
+use crate::model::record::Drawing;
+use crate::model::scenario::{DrillSpec, Vocabulary};
+use crate::model::schema::schema_of;
+use crate::model::seeds::Seeds;
+use crate::output::page;
+use crate::running::drill::{self, Options, Parting};
+use crate::running::fuzz;
+use crate::running::system::System;
 
 /// [`drill::run_drill`] for a [`Scenario`].
 ///

@@ -1,9 +1,10 @@
 //! The released form of a drill that is reported to CI.
 
-use crate::file::{SourceFile, Span};
-use crate::outcome::{ExpectationResult, Violation};
-use crate::record::{BrokenRule, Expectation};
-use crate::results::{Case, Fact, Finding, JudgedDrill};
+use crate::model::file::{SourceFile, Span};
+use crate::model::outcome::{ExpectationResult, Violation};
+use crate::model::record::{BrokenRule, Expectation};
+use crate::model::text::say::Fact;
+use crate::output::results::{Case, Finding, JudgedDrill};
 
 /// A drill that ran, and what its findings are made of.
 #[derive(Debug, Clone, Copy)]

@@ -11,9 +11,9 @@ use std::time::Duration;
 use firedrill_world::{HostIx, LinkSpec};
 use serde::{Deserialize, Serialize};
 
-use crate::file::{Files, Problems, Report, Resolver, SourceFile, Table, Value};
-use crate::scenario::stack::{self, SETUP, Stack, Surroundings};
-use crate::scenario::{
+use crate::model::file::{Files, Problems, Report, Resolver, SourceFile, Table, Value};
+use crate::model::scenario::stack::{self, SETUP, Stack, Surroundings};
+use crate::model::scenario::{
     Breakpoint, Campaign, Capabilities, ClientLoad, Dialect, DrillSpec, Expect, FuzzOptions, Host, LOG,
     Operation, Pattern, Start, Step, Subject, Trigger, Vocabulary, fuzz_options,
 };

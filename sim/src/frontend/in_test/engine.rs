@@ -1,9 +1,9 @@
 //! What a back end adds to a driver, so that tests can use it.
 
 use super::test::Test;
-use crate::drill::Driver;
-use crate::file::Problems;
-use crate::scenario::DrillSpec;
+use crate::model::file::Problems;
+use crate::model::scenario::DrillSpec;
+use crate::running::drill::Driver;
 
 /// A back end that tests use.
 pub trait Engine: Driver {

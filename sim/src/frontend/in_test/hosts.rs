@@ -8,16 +8,16 @@ use firedrill_world::{HostIx, Instant};
 
 use super::engine::Engine;
 use super::test::Test;
-use crate::drill::{Driver, Options, Random, Unplayed};
-use crate::file::{Problem, Problems, Report, Resolver, Table, Written, list};
-use crate::fuzz::{Aims, TestPairs, TestRota, Timed, confine};
-use crate::record::{EventKind, Record};
-use crate::scenario::stack::FaultVerb;
-use crate::scenario::{
+use crate::model::file::{Problem, Problems, Report, Resolver, Table, Written, list};
+use crate::model::record::{EventKind, Record};
+use crate::model::scenario::stack::FaultVerb;
+use crate::model::scenario::{
     Dialect, DrillSpec, Fact, FuzzOptions, Host, InFuzz, Pattern, Subject, Verb, Window, input_seed_in,
 };
-use crate::stop::{SharedFlag, Stop};
-use crate::system::Apart;
+use crate::running::drill::{Driver, Options, Random, Unplayed};
+use crate::running::fuzz::{Aims, TestPairs, TestRota, Timed, confine};
+use crate::running::stop::{SharedFlag, Stop};
+use crate::running::system::Apart;
 
 /// The drills whose log lines a campaign aims at, beside the run without faults.
 const SURVEY_DRILLS: u64 = 3;

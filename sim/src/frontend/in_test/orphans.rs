@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 use std::sync::Once;
 
 use super::place::{KEPT, Place, folder_name};
-use crate::file;
+use crate::model::file;
 
 /// Set in the process that is asked for its tests.
 const LISTING_VAR: &str = "FIREDRILL_LISTING";

@@ -6,9 +6,9 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 
-use crate::command::{COMMAND, quoted};
-use crate::exit::Exit;
-use crate::say::counted;
+use crate::frontend::command::{COMMAND, quoted};
+use crate::model::exit::Exit;
+use crate::model::text::say::counted;
 
 /// The kept drills of a package, in a folder for each target and test.
 pub(super) const KEPT: &str = "tests/drills";

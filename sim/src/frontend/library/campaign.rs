@@ -1,4 +1,4 @@
-//! A [campaign](crate::campaign) of a system, for tests that judge its seeds themselves.
+//! A [campaign](crate::analysis::campaign) of a system, for tests that judge its seeds themselves.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -7,16 +7,16 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::campaign::{self as shared, Generator, Plan, Report, Steered, Wish};
+use crate::adapters::systems::RandomDrills;
+use crate::analysis::campaign::{self as shared, Generator, Plan, Report, Steered, Wish};
+use crate::analysis::steer::Corpus;
 use crate::model::ordering::Gather;
-use crate::outcome::Failure;
-use crate::pool::Pool;
-use crate::scenario::{Demands, DrillSpec};
-use crate::seeds::{Seeds, Shard};
-use crate::steer::Corpus;
-use crate::stop::{Stop, now};
-use crate::system::System;
-use crate::systems::RandomDrills;
+use crate::model::outcome::Failure;
+use crate::model::scenario::{Demands, DrillSpec};
+use crate::model::seeds::{Seeds, Shard};
+use crate::running::pool::Pool;
+use crate::running::stop::{Stop, now};
+use crate::running::system::System;
 
 /// A seed whose drill failed.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -103,7 +103,7 @@ pub struct Played {
     pub refused: Option<u64>,
 }
 
-/// Plays the drills of seeds on every core. [`draw_drill`](crate::fuzz::draw_drill) gives the drill of a seed again, so the faults are not
+/// Plays the drills of seeds on every core. [`draw_drill`](crate::running::fuzz::draw_drill) gives the drill of a seed again, so the faults are not
 /// aimed at system calls as those of the command are.
 pub fn run_campaign<S: System>(system: &S, seeds: Seeds, like: Option<&DrillSpec>, limits: Limits) -> Played {
     run_campaign_with(system, seeds, like, limits, &Corpus::default())

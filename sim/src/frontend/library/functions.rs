@@ -3,16 +3,17 @@
 use std::collections::BTreeSet;
 
 use super::outcome::Outcome;
-use crate::drill::{Driver as _, Options, Parting, Unplayed, parting};
-use crate::file::Report;
-use crate::outcome::Failure;
-use crate::pool::Pool;
-use crate::record::{Drawing, Record};
-use crate::scenario::DrillSpec;
-use crate::shrink::{ShrinkLimits, Smallest, Task, search};
-use crate::stop::Stop;
-use crate::system::System;
-use crate::{command, page, shrink};
+use crate::analysis::shrink::{self, ShrinkLimits, Smallest, Task, search};
+use crate::frontend::command;
+use crate::model::file::Report;
+use crate::model::outcome::Failure;
+use crate::model::record::{Drawing, Record};
+use crate::model::scenario::DrillSpec;
+use crate::output::page;
+use crate::running::drill::{Driver as _, Options, Parting, Unplayed, parting};
+use crate::running::pool::Pool;
+use crate::running::stop::Stop;
+use crate::running::system::System;
 
 /// Plays a scenario.
 ///

@@ -1,13 +1,13 @@
 //! The verdict of the command, for a test that plays a drill itself.
 
 use super::outcome::Outcome;
-use crate::command;
-use crate::drill::{Driver as _, Options, Unplayed};
-use crate::file::Report;
-use crate::record::Conclusion;
-use crate::scenario::DrillSpec;
-use crate::stop::Stop;
-use crate::system::System;
+use crate::frontend::command;
+use crate::model::file::Report;
+use crate::model::record::Conclusion;
+use crate::model::scenario::DrillSpec;
+use crate::running::drill::{Driver as _, Options, Unplayed};
+use crate::running::stop::Stop;
+use crate::running::system::System;
 
 /// The verdict of one run, and what it rests on.
 #[derive(Debug, Clone)]

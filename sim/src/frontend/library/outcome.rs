@@ -2,12 +2,12 @@
 
 use firedrill_world::{Instant, Passage, Stats};
 
-use crate::clients::{self, History, Operation};
-use crate::outcome::{Entry, ExpectationResult, Failure, Verdict, Violation};
-use crate::pool::SentRecord;
-use crate::record::{self, Beliefs, BrokenRule, Change, Expectation, Firing, Mark, Record};
-use crate::scenario::{CHECKED, DrillSpec, StepIx};
-use crate::verdict;
+use crate::model::clients::{self, History, Operation};
+use crate::model::outcome::{Entry, ExpectationResult, Failure, Verdict, Violation};
+use crate::model::record::{self, Beliefs, BrokenRule, Change, Expectation, Firing, Mark, Record};
+use crate::model::scenario::{CHECKED, DrillSpec, StepIx};
+use crate::model::verdict;
+use crate::running::pool::SentRecord;
 
 /// What came of a run.
 #[derive(Debug, Clone)]
@@ -26,7 +26,7 @@ pub struct Outcome {
     pub idle: Vec<usize>,
     /// Every step that fired, in that order.
     pub firings: Vec<Firing>,
-    /// What [`Options::branch`](crate::drill::Options::branch) did to the steps.
+    /// What [`Options::branch`](crate::running::drill::Options::branch) did to the steps.
     pub changes: Vec<(StepIx, Change)>,
     /// How long the cluster took to recover after the last fault, in microseconds.
     pub recovered_us: Option<u64>,
@@ -83,7 +83,7 @@ impl Outcome {
     }
 
     /// How it ended. A check that did not run counts as a violation of liveness here, and `fails` is ignored;
-    /// [`judge_drill`](crate::drill::judge_drill) gives the verdict of the command.
+    /// [`judge_drill`](super::judge_drill) gives the verdict of the command.
     pub fn verdict(&self) -> Verdict {
         self.checks().reported_verdict()
     }

@@ -4,11 +4,10 @@ use std::collections::BTreeSet;
 
 use firedrill_world::{HostIx, Instant};
 
-use super::history::Anomaly;
-use super::history::{Contradiction, Entry, Op, Reply};
+use super::history::{Anomaly, Contradiction, Entry, Op, Reply};
 use super::workload::History;
 use super::{convergence, export, linearizable};
-use crate::scenario::Workload;
+use crate::model::scenario::Workload;
 
 /// What a client asks. A set has one key, 0.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use super::history::{Entry, Op, Reply, TxnStep};
 use super::workload::History;
 use crate::model::ordering::OrderByKey;
-use crate::scenario::Workload;
+use crate::model::scenario::Workload;
 
 /// For Elle and Jepsen's own checkers: a map a line, each operation as it was invoked and as it ended.
 pub(crate) fn edn(history: &History) -> String {

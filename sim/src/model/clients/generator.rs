@@ -8,7 +8,7 @@ use firedrill_world::Rng;
 
 use super::bank::{AMOUNT, BANK_ACCOUNTS};
 use super::history::{Entry, Op, Reply, TxnStep};
-use crate::scenario::{ClientLoad, Workload};
+use crate::model::scenario::{ClientLoad, Workload};
 
 /// The most steps in a transaction.
 const TXN_STEPS_MAX: u64 = 4;

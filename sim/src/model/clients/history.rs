@@ -9,9 +9,9 @@ use firedrill_world::{HostIx, Instant};
 use serde::{Deserialize, Serialize};
 
 use crate::model::ordering::OrderByKey;
-use crate::say::time;
+use crate::model::text::say::time;
 
-/// What a client asks. Each [`Workload`](crate::Workload) uses a few of these.
+/// What a client asks. Each [`Workload`](crate::model::scenario::Workload) uses a few of these.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "op", rename_all = "lowercase")]
 #[non_exhaustive]

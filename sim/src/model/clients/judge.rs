@@ -3,7 +3,7 @@
 use super::history::{Anomaly, Entry, Names, by_key};
 use super::search::{self, End};
 use super::{bank, cas, convergence, linearizable, lock, log, queue};
-use crate::scenario::Workload;
+use crate::model::scenario::Workload;
 
 /// Why a history does not pass.
 #[derive(Debug)]

@@ -4,7 +4,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value};
 
 use super::history::{Op, Reply};
-use crate::scenario::Workload;
+use crate::model::scenario::Workload;
 
 /// How many characters of a bad line an error quotes.
 const QUOTED_MAX: usize = 200;
@@ -26,7 +26,7 @@ pub fn parse_reply(workload: Workload, op: &Op, line: &str) -> Result<Reply, Str
         format!(
             "expected {expected}; the reply to {} is `{}{more}`",
             request_line(op),
-            crate::text::inert::line(&quoted)
+            crate::model::text::inert::line(&quoted)
         )
     })
 }

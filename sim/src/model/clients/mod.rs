@@ -25,7 +25,7 @@ use firedrill_world::Machine;
 
 pub(crate) use self::queue::unproven_losses;
 #[doc(inline)]
-pub use crate::scenario::Workload;
+pub use super::scenario::Workload;
 pub use bank::{BANK_ACCOUNTS, BANK_OPENING_BALANCE};
 pub use compat::{Answer, Call, Operation, check, converged, elle, porcupine};
 pub(crate) use compat::{entries, operations};

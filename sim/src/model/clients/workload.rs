@@ -1,7 +1,7 @@
 //! The workloads, and which replies fit their operations.
 
 use super::history::{Entry, Op, Reply};
-use crate::scenario::{InvariantRow, LINEARIZABLE, WORKLOAD, Workload};
+use crate::model::scenario::{InvariantRow, LINEARIZABLE, WORKLOAD, Workload};
 
 /// All operations of a run, in the order of their requests.
 #[derive(Debug, Clone, Default)]

@@ -172,7 +172,7 @@ impl<'de> MapAccess<'de> for Entries<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::file::SourceFile;
+    use crate::model::file::SourceFile;
 
     /// As most people write one: serde passes over what it does not know.
     #[derive(Debug, Default, PartialEq, serde::Deserialize)]

@@ -5,12 +5,11 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::record::property::Properties;
-use crate::say::Fact;
-use crate::say::count as grouped;
-use crate::scenario::MEETS_WORK;
-use crate::text::Secrets;
-use crate::verdict::{Cause, Evidence, Ruling, Waivers, judge};
+use super::property::Properties;
+use crate::model::scenario::MEETS_WORK;
+use crate::model::text::Secrets;
+use crate::model::text::say::{Fact, count as grouped};
+use crate::model::verdict::{Cause, Evidence, Ruling, Waivers, judge};
 
 /// The label of a warning.
 pub(crate) const WARNING: &str = "warning";

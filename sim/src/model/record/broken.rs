@@ -7,11 +7,11 @@ use std::sync::Mutex;
 use firedrill_world::{HostIx, Instant};
 use serde::{Deserialize, Deserializer, Serialize};
 
-use crate::clients::{Anomaly, OperationId};
-use crate::scenario::stack::{ASSERTION, CHECK};
-use crate::scenario::{DrillSpec, InvariantRow};
-use crate::text::Secrets;
-use crate::verdict::Breach;
+use crate::model::clients::{Anomaly, OperationId};
+use crate::model::scenario::stack::{ASSERTION, CHECK};
+use crate::model::scenario::{DrillSpec, InvariantRow};
+use crate::model::text::Secrets;
+use crate::model::verdict::Breach;
 
 /// The alias keeps serde from borrowing such a field from its input.
 type Interned = &'static str;
@@ -102,7 +102,7 @@ impl BrokenRule {
 
     /// What went wrong, in one sentence.
     pub(crate) fn headline(&self) -> String {
-        crate::outcome::headline(self.oracle, self.invariant, &self.fact, &self.contradiction)
+        crate::model::outcome::headline(self.oracle, self.invariant, &self.fact, &self.contradiction)
     }
 
     /// A check or an assertion is known by its name, whatever its details are.

@@ -6,8 +6,8 @@
 
 use serde::ser::{Serialize, SerializeStruct, Serializer};
 
-use crate::exit::Exit;
-use crate::verdict::Verdict;
+use crate::model::exit::Exit;
+use crate::model::verdict::Verdict;
 
 /// The verdict of a drill or a campaign.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

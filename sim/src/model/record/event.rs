@@ -3,7 +3,7 @@
 use firedrill_world::HostIx;
 use serde::{Deserialize, Serialize};
 
-use crate::scenario::{Operation, StepIx};
+use crate::model::scenario::{Operation, StepIx};
 
 /// Something that happened in a run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

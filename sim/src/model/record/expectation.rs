@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::file::Span;
+use crate::model::file::Span;
 
 /// One expectation at the end of a run.
 #[derive(Debug, Clone, Serialize, Deserialize)]

@@ -4,11 +4,11 @@
 
 use super::broken::{BrokenRule, Detail};
 use super::run::Record;
-use crate::outcome::Failure;
-use crate::scenario::stack::CHECK;
-use crate::scenario::{CONVERGES, LINEARIZABLE, WORKLOAD};
-pub(crate) use crate::verdict::parts;
-use crate::verdict::{self, WILDCARD, varies};
+use crate::model::outcome::Failure;
+use crate::model::scenario::stack::CHECK;
+use crate::model::scenario::{CONVERGES, LINEARIZABLE, WORKLOAD};
+pub(crate) use crate::model::verdict::parts;
+use crate::model::verdict::{self, WILDCARD, varies};
 
 /// The end of a long message is detail.
 const WORDS_MAX: usize = 24;

@@ -1,4 +1,4 @@
-//! Hands the facts of a record to the [verdict](crate::verdict).
+//! Hands the facts of a record to the [verdict](crate::model::verdict).
 
 use std::borrow::Cow;
 
@@ -7,10 +7,10 @@ use super::broken::BrokenRule;
 use super::conclusion::{Conclusion, FailureKind};
 use super::expectation::{Expectation, ExpectationState};
 use super::run::Record;
-use crate::outcome::Failure;
-use crate::scenario::CHECKED;
-use crate::scenario::stack::CHECK;
-use crate::verdict::{Cause, Evidence, Ruling, Verdict, Waivers, decide, judge};
+use crate::model::outcome::Failure;
+use crate::model::scenario::CHECKED;
+use crate::model::scenario::stack::CHECK;
+use crate::model::verdict::{Cause, Evidence, Ruling, Verdict, Waivers, decide, judge};
 
 impl Record {
     /// The violation, unless something else says more about the run.

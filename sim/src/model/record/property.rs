@@ -4,9 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::say::Fact;
-use crate::say::count;
-use crate::text::Secrets;
+use crate::model::text::Secrets;
+use crate::model::text::say::{Fact, count};
 
 /// In how many runs a property held, and in how many it broke. With neither, it was never reached.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -29,7 +28,7 @@ impl Properties {
 
     /// Notes what one run has seen of a property, if anything.
     pub(crate) fn note(&mut self, name: &str, holds: Option<bool>, required: bool) {
-        let property = self.0.entry(crate::text::inert::line(name)).or_default();
+        let property = self.0.entry(crate::model::text::inert::line(name)).or_default();
         property.required |= required;
         match holds {
             Some(true) if property.broken == 0 => property.held = 1,

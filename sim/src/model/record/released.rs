@@ -7,8 +7,8 @@ use super::broken::BrokenRule;
 use super::event::{Event, EventKind};
 use super::expectation::{Expectation, ExpectationState};
 use super::run::{Firing, Record};
-use crate::outcome::{Entry, EntryKind, ExpectationResult, Failure, Numbers, Verdict, Violation};
-use crate::scenario::{CHECKED, StepIx};
+use crate::model::outcome::{Entry, EntryKind, ExpectationResult, Failure, Numbers, Verdict, Violation};
+use crate::model::scenario::{CHECKED, StepIx};
 
 impl Record {
     /// The violation in the released formats, where an incomplete run breaks the rule `checked`.

@@ -12,12 +12,12 @@ use super::client_work::ClientWork;
 use super::event::{Call, Event, EventKind};
 use super::expectation::Expectation;
 use super::trail::Mark;
-use crate::clients::History;
-use crate::file::Report;
-use crate::outcome::effort;
-use crate::scenario::{DrillSpec, StepIx};
-use crate::text::Secrets;
-use crate::verdict::{Termination, Waivers};
+use crate::model::clients::History;
+use crate::model::file::Report;
+use crate::model::outcome::effort;
+use crate::model::scenario::{DrillSpec, StepIx};
+use crate::model::text::Secrets;
+use crate::model::verdict::{Termination, Waivers};
 
 /// Everything that is known of a run. The back end fills it, and then [closes](Self::close) it.
 #[derive(Debug, Clone, Default)]
@@ -71,7 +71,7 @@ pub struct Record {
     pub(crate) down: usize,
     /// `None` unless it is a run of programs that has clients.
     pub(crate) work: Option<ClientWork>,
-    /// See [`Note::Strict`](crate::Note::Strict).
+    /// See [`Note::Strict`](crate::running::system::Note::Strict).
     pub(crate) kinder: Option<&'static str>,
     /// Counts of inputs and frames.
     pub stats: Stats,

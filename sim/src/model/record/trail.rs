@@ -2,9 +2,9 @@
 
 use firedrill_world::{HostIx, Instant, Trigger};
 
-use crate::outcome::Happening;
-use crate::say::counted;
-use crate::scenario::DrillSpec;
+use crate::model::outcome::Happening;
+use crate::model::scenario::DrillSpec;
+use crate::model::text::say::counted;
 
 /// How many inputs of a run are kept to be compared.
 const MARKS_MAX: usize = 1 << 20;

@@ -8,9 +8,9 @@ use firedrill_world::HostIx;
 
 use super::args::{Args, Target, Value};
 use super::verb::{Objection, Verb};
-use crate::file::{Form, Key, Written, list};
+use crate::model::file::{Form, Key, Written, list};
 use crate::model::ordering::Gather;
-use crate::say;
+use crate::model::text::say;
 
 /// A verb with its values.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use firedrill_world::HostIx;
 
-use crate::file::Table;
+use crate::model::file::Table;
 
 /// Whom a verb acts on.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -2,8 +2,8 @@
 
 use firedrill_world::HostIx;
 
-use crate::file::Kind;
-use crate::say;
+use crate::model::file::Kind;
+use crate::model::text::say;
 
 /// What a node holds for true of one subject.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::model::{Pattern, Start, Step};
 use super::scene::{Scene, within_limit};
-use crate::file::{Fields, Key, Kind, Problems, Span, Table, Value, Written, key};
-use crate::say;
+use crate::model::file::{Fields, Key, Kind, Problems, Span, Table, Value, Written, key};
+use crate::model::text::say;
 
 const CALL: &str = "call";
 pub(crate) const LOG: &str = "log";

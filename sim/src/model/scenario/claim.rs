@@ -6,8 +6,8 @@ use firedrill_world::HostIx;
 
 use super::belief::{Belief, Sort};
 use super::values::Names;
-use crate::file::{Entry, Fields, Key, Kind, Problems, Value, Written, key, mistyped, suggestion};
-use crate::say;
+use crate::model::file::{Entry, Fields, Key, Kind, Problems, Value, Written, key, mistyped, suggestion};
+use crate::model::text::say;
 
 /// The long form.
 pub const CLAIM: &[Key] = &[

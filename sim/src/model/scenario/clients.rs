@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use crate::file::{Fields, Key, Kind, Page, Problems, Written, key};
+use crate::model::file::{Fields, Key, Kind, Page, Problems, Written, key};
 
 /// `[clients]`.
 pub const CLIENTS: &[Key] = &[

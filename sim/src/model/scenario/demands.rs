@@ -5,8 +5,8 @@
 use super::expects::{EXPECT, IN_FUZZ};
 use super::finding::{FINDING, FindingOptions};
 use super::model::Campaign;
-use crate::file::{Fields, Key, Kind, Problems, Span, key, need, suggestion};
-use crate::verdict;
+use crate::model::file::{Fields, Key, Kind, Problems, Span, key, need, suggestion};
+use crate::model::verdict;
 
 /// The key `fails`.
 pub const FAILS: Key = key(

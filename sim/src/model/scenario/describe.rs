@@ -1,9 +1,7 @@
 //! Steps and facts in words, for stories and messages.
 
-use crate::say::time;
-use crate::scenario::{
-    Action, DrillSpec, Expect, Fact, Moment, Pattern, Start, Step, Subject, Trigger, Window,
-};
+use super::{Action, DrillSpec, Expect, Fact, Moment, Pattern, Start, Step, Subject, Trigger, Window};
+use crate::model::text::say::time;
 
 /// What a step does, its hosts by name: `partition [a] [b, c]`.
 pub(crate) fn action(scenario: &DrillSpec, action: &Action) -> String {

@@ -6,7 +6,7 @@ use super::words::Vocabulary;
 
 /// The words of a back end, and the capabilities that it declares.
 ///
-/// [`Words::dialect`](crate::Words::dialect) returns the dialect of a system.
+/// [`Words::dialect`](crate::running::system::Words::dialect) returns the dialect of a system.
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
 pub struct Dialect {

@@ -4,8 +4,9 @@ use std::time::Duration;
 
 use super::model::{Expect, Moment, Window};
 use super::scene::{Scene, moment, within_limit};
-use crate::file::{
-    Entry, Fields, Key, Kind, Problems, Span, Table, entry_table, key, list, suggestion, values::words,
+use crate::model::file::values::words;
+use crate::model::file::{
+    Entry, Fields, Key, Kind, Problems, Span, Table, entry_table, key, list, suggestion,
 };
 
 /// `[[expect]]`, its fact excepted.

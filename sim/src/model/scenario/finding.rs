@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-use crate::file::{Fields, Key, Kind, Page, Problems, Span, Table, Value, Written, key, texts};
-use crate::verdict;
+use crate::model::file::{Fields, Key, Kind, Page, Problems, Span, Table, Value, Written, key, texts};
+use crate::model::verdict;
 
 pub(super) const FINDING: Key = key(
     "finding",

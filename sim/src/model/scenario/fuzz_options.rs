@@ -6,8 +6,8 @@ use super::demands::{FINDS, SEEDS, check_invariant};
 use super::known::KnownFailure;
 use super::stack::{FaultVerb, Faults};
 use super::values::Names;
-use crate::file::{Fields, Key, Kind, Page, Problems, Written, key, texts};
-use crate::verdict;
+use crate::model::file::{Fields, Key, Kind, Page, Problems, Written, key, texts};
+use crate::model::verdict;
 
 pub(super) const TUNED_FUZZ: Key = key(
     "fuzz",

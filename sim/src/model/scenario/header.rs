@@ -16,7 +16,7 @@ use super::known::KnownFailure;
 use super::stack::{FaultVerb, Faults};
 use super::values::Names;
 use super::verb::Verb;
-use crate::file::{Fields, Files, Form, Key, Kind, Problems, id, key, text};
+use crate::model::file::{Fields, Files, Form, Key, Kind, Problems, id, key, text};
 
 /// `[oracles]`.
 const ORACLES: &[Key] = &[key(

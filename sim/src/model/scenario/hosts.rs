@@ -5,7 +5,7 @@ use firedrill_world::HostIx;
 use super::model::Host;
 use super::scope::HOSTS_MAX;
 use super::words::Vocabulary;
-use crate::file::{Fields, Key, Kind, Problems, Span, Value, id, key, texts, values, wrong};
+use crate::model::file::{Fields, Key, Kind, Problems, Span, Value, id, key, texts, values, wrong};
 
 /// `[nodes]`.
 pub(super) const NODES: &[Key] = &[

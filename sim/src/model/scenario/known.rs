@@ -2,7 +2,7 @@
 
 use super::fault_set::{FaultSet, LOSE_DISK};
 use super::stack::{FaultVerb, Faults};
-use crate::file::{Problems, Span, suggestion};
+use crate::model::file::{Problems, Span, suggestion};
 
 const AFTER: &str = " after ";
 

@@ -71,10 +71,9 @@ pub(crate) use known::KnownFailure;
 pub use model::{Campaign, Expect, Fact, Host, Moment, Pattern, Start, Step, StepIx, Subject, Window};
 pub use net::{NET, net, write_net};
 pub use read::TOP;
-pub(crate) use read::fuzz_options;
-pub(crate) use read::input_seed_in;
 #[doc(hidden)]
 pub use read::top;
+pub(crate) use read::{fuzz_options, input_seed_in};
 pub use scene::{Ids, Scene, within_limit};
 pub use scope::HOSTS_MAX;
 pub use spec::DrillSpec;
@@ -91,9 +90,9 @@ pub use words::{
     Vocabulary,
 };
 
+use super::file::{Files, Problem, Problems, Report, Resolver, SourceFile, unreadable};
 #[expect(deprecated, reason = "released items keep their paths")]
-pub use crate::compat::scenario::Scenario;
-use crate::file::{Files, Problem, Problems, Report, Resolver, SourceFile, unreadable};
+pub use crate::frontend::compat::scenario::Scenario;
 
 impl DrillSpec {
     /// Reads a scenario and what it includes from disk.
@@ -101,8 +100,8 @@ impl DrillSpec {
     /// # Errors
     /// A [`Report`] with everything that is wrong.
     pub fn load(path: &Path, words: &Dialect) -> Result<Self, Report> {
-        match crate::file::read(path) {
-            Ok(text) => Self::parse(&text, path, &crate::file::read, words),
+        match super::file::read(path) {
+            Ok(text) => Self::parse(&text, path, &super::file::read, words),
             Err(error) => {
                 let mut problems = Problems::default();
                 problems.push(Problem::without_place(unreadable(path, &error)));

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::action::Action;
 use super::claim::Claim;
-use crate::file::Span;
+use crate::model::file::Span;
 
 /// `[fuzz]`: random drills on the nodes, configuration, clients and network of a file.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -2,7 +2,7 @@
 
 use firedrill_world::LinkSpec;
 
-use crate::file::{Fields, Key, Kind, Page, Problems, Written, key};
+use crate::model::file::{Fields, Key, Kind, Page, Problems, Written, key};
 
 /// `[net]`.
 pub const NET: &[Key] = &[

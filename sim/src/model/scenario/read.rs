@@ -17,7 +17,7 @@ use super::spec::DrillSpec;
 use super::stack::{self, Surroundings};
 use super::steps::{STEP, Steps, ids, steps_with};
 use super::words::{NO_PANIC, TIME_GOES_ON};
-use crate::file::{
+use crate::model::file::{
     Entry, Fields, Files, Form, Key, Kind, Problems, Table, entry_table, key, need, suggestion,
 };
 use crate::model::ordering::Gather;

@@ -8,7 +8,7 @@ use firedrill_world::HostIx;
 use super::model::{Moment, StepIx};
 use super::values::Names;
 use super::verb::Verb;
-use crate::file::{Entry, Kind, Problems, Span, Table, Value, suggestion, text, values, wrong};
+use crate::model::file::{Entry, Kind, Problems, Span, Table, Value, suggestion, text, values, wrong};
 
 /// Steps by id, with the place of the id.
 pub type Ids = BTreeMap<String, (StepIx, Span)>;

@@ -14,7 +14,7 @@ use super::stack::{SYMBOL_MARK, Stack};
 use super::steps::Triggers;
 use super::values::Names;
 use super::verb::Verb;
-use crate::file::{
+use crate::model::file::{
     Entry, Kind, Problems, Span, Table, Value as Written, entry_table, list, suggestion, text, texts,
 };
 

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::file::{Value, values};
-use crate::scenario::DrillSpec;
+use super::DrillSpec;
+use crate::model::file::{Value, values};
 
 /// The key of `[config]` that says how long neighbouring seeds run alike.
 pub(crate) const SHARED_BOOT: &str = "shared_boot";

@@ -12,9 +12,9 @@ use super::finding::{FindingOptions, Variant};
 use super::fuzz_options::FuzzOptions;
 use super::model::{Campaign, Expect, Host, Start, Step};
 use super::stack::Stack;
-use crate::file::{SourceFile, Table};
-use crate::text::Secrets;
-use crate::verdict::Waivers;
+use crate::model::file::{SourceFile, Table};
+use crate::model::text::Secrets;
+use crate::model::verdict::Waivers;
 
 /// Everything that a scenario file specifies, parsed and checked.
 #[derive(Debug, Clone)]

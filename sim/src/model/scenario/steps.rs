@@ -10,9 +10,9 @@ use super::model::{Start, Step, StepIx};
 use super::scene::{Ids, Scene, step, within_limit};
 use super::values::action;
 use super::verb::{Need, Verb};
-use crate::file::{
-    Entry, Fields, Key, Kind, Problems, Span, Table, Value as Written, id, key, list, mistyped, text,
-    values::words, wrong,
+use crate::model::file::values::words;
+use crate::model::file::{
+    Entry, Fields, Key, Kind, Problems, Span, Table, Value as Written, id, key, list, mistyped, text, wrong,
 };
 
 /// `[[step]]`, its one verb excepted.

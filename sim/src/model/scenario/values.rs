@@ -5,7 +5,9 @@ use firedrill_world::HostIx;
 use super::action::Action;
 use super::args::{Args, Target, Value};
 use super::verb::Verb;
-use crate::file::{Entry, Fields, Form, Key, Kind, Problems, Value as Written, mistyped, suggestion, texts};
+use crate::model::file::{
+    Entry, Fields, Form, Key, Kind, Problems, Value as Written, mistyped, suggestion, texts,
+};
 use crate::model::ordering::Gather;
 
 /// Who can be named.
@@ -151,7 +153,7 @@ fn groups(entry: &Entry, names: &dyn Names, problems: &mut Problems) -> Option<V
     };
     let known = names.hosts();
     let mut groups = Vec::with_capacity(items.len());
-    let mut placed: Vec<(HostIx, crate::file::Span)> = Vec::new();
+    let mut placed: Vec<(HostIx, crate::model::file::Span)> = Vec::new();
     for item in items {
         let is_symbol =
             matches!(&item.value, Written::Text(word) if word != "all" && !known.contains(&word.as_str()));

@@ -9,7 +9,7 @@ use std::time::Duration;
 use firedrill_world::{DiskHealth, Fault, HostIx, LinkSpec, Sieve, Way};
 
 use super::args::Args;
-use crate::file::Key;
+use crate::model::file::Key;
 
 /// A verb: its words, and what it does.
 #[derive(Clone, Copy)]
@@ -18,7 +18,7 @@ pub struct Verb {
     pub name: &'static str,
     /// What it takes. The first value may stand alone where no other is needed: `kill = "b"`.
     pub keys: &'static [Key],
-    /// How a story says it, by the rules of [`phrase`](crate::say::phrase); name and values, one after the other, when empty.
+    /// How a story says it, by the rules of [`phrase`](crate::model::text::say::phrase); name and values, one after the other, when empty.
     pub words: &'static str,
     /// A line to copy.
     pub example: &'static str,

@@ -6,7 +6,7 @@ use firedrill_world::{DiskHealth, Fault, HostIx, Sieve, Way};
 
 use super::args::Args;
 use super::verb::{Act, Cast, LinkChange, Need, Objection, Setting, Verb, ways};
-use crate::file::{Key, Kind, key, need};
+use crate::model::file::{Key, Kind, key, need};
 
 /// Whom a verb acts on.
 pub const WHO: Key = need("target", Kind::TARGET, "The hosts to act on.");

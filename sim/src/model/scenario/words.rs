@@ -4,7 +4,7 @@
 use super::belief::Sort;
 use super::verb::Verb;
 use super::verbs::VERBS;
-use crate::file::Table;
+use crate::model::file::Table;
 
 /// Something that nodes report.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -7,21 +7,21 @@ use serde::{Deserialize, Serialize};
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Workload {
-    /// Linearizable registers: [`crate::Op::Write`] and [`crate::Op::Read`].
+    /// Linearizable registers: [`crate::model::clients::Op::Write`] and [`crate::model::clients::Op::Read`].
     #[default]
     Register,
-    /// The same with [`crate::Op::Cas`].
+    /// The same with [`crate::model::clients::Op::Cas`].
     CasRegister,
-    /// One linearizable set: [`crate::Op::Add`] and [`crate::Op::ReadAll`].
+    /// One linearizable set: [`crate::model::clients::Op::Add`] and [`crate::model::clients::Op::ReadAll`].
     Set,
-    /// One linearizable log: [`crate::Op::Append`] and [`crate::Op::ReadAll`].
+    /// One linearizable log: [`crate::model::clients::Op::Append`] and [`crate::model::clients::Op::ReadAll`].
     Log,
-    /// One linearizable FIFO queue: [`crate::Op::Enqueue`] and [`crate::Op::Dequeue`].
+    /// One linearizable FIFO queue: [`crate::model::clients::Op::Enqueue`] and [`crate::model::clients::Op::Dequeue`].
     Queue,
-    /// [Accounts](crate::clients::BANK_ACCOUNTS) with a constant total: [`crate::Op::Transfer`] and [`crate::Op::ReadAll`].
+    /// [Accounts](crate::model::clients::BANK_ACCOUNTS) with a constant total: [`crate::model::clients::Op::Transfer`] and [`crate::model::clients::Op::ReadAll`].
     Bank,
-    /// Leased locks whose fencing tokens rise: [`crate::Op::Acquire`] and [`crate::Op::Release`].
+    /// Leased locks whose fencing tokens rise: [`crate::model::clients::Op::Acquire`] and [`crate::model::clients::Op::Release`].
     Lock,
-    /// Transactions for Elle: [`crate::Op::Txn`]. Each list is checked as a log; isolation is not checked.
+    /// Transactions for Elle: [`crate::model::clients::Op::Txn`]. Each list is checked as a log; isolation is not checked.
     ListAppend,
 }

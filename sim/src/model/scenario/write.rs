@@ -11,9 +11,8 @@ use super::header::SEED_DEFAULT;
 use super::model::{Campaign, Expect, Fact, Host, Moment, Pattern, Start, Step, StepIx, Subject, Window};
 use super::net::write_net;
 use super::spec::DrillSpec;
-use super::stack;
-use super::stack::SYMBOL_MARK;
-use crate::file::{Page, Table, Written as Text, bare};
+use super::stack::{self, SYMBOL_MARK};
+use crate::model::file::{Page, Table, Written as Text, bare};
 
 impl DrillSpec {
     /// The scenario as a file that begins with this comment, `# ` before each of its lines.

@@ -42,8 +42,9 @@ pub fn without_numbers(text: &str) -> String {
 
 /// The words of a text, without numbers, dates and the names of these hosts.
 pub(crate) fn general<'t>(text: &'t str, hosts: &[&str]) -> Vec<&'t str> {
-    let mut words: Vec<&str> =
-        crate::verdict::words(text).filter(|word| !crate::verdict::is_specific(word, hosts)).collect();
+    let mut words: Vec<&str> = crate::model::verdict::words(text)
+        .filter(|word| !crate::model::verdict::is_specific(word, hosts))
+        .collect();
     words.dedup();
     words
 }
@@ -117,7 +118,7 @@ pub fn phrase(words: &str, value: impl Fn(&str) -> Option<String>) -> String {
 
 /// Whether a line has this text, as it was printed or without its colours.
 pub fn line_has(line: &str, text: &str) -> bool {
-    line.contains(text) || line.contains('\x1b') && crate::text::inert::line(line).contains(text)
+    line.contains(text) || line.contains('\x1b') && super::inert::line(line).contains(text)
 }
 
 /// A count with thousands separators.

@@ -2,10 +2,10 @@
 
 use serde_json::json;
 
-use crate::campaign::{Report, Terms};
+use super::{COMMON, html};
+use crate::analysis::campaign::{Report, Terms};
+use crate::model::record::Conclusion;
 use crate::output::survival::SurvivalTable;
-use crate::page::{COMMON, html};
-use crate::record::Conclusion;
 
 /// The page of one campaign, or of all its shards merged. `folder` has its findings, and `program` is the command.
 pub fn page(report: &Report, terms: &Terms, folder: &str, program: &str) -> String {
@@ -35,6 +35,6 @@ pub(crate) fn page_with_verdict(
     let survival = SurvivalTable::new(&report.survival, |kept, _| {
         Some(format!("{program} run {folder}/{}.toml", kept?.name))
     });
-    let data = json!({ "report": report, "survival": survival, "findings": findings, "endless": endless, "goals": goals, "folder": folder, "conclusion": conclusion, "system": crate::say::system(&report.backend), "caveats": report.caveats(), "program": program });
+    let data = json!({ "report": report, "survival": survival, "findings": findings, "endless": endless, "goals": goals, "folder": folder, "conclusion": conclusion, "system": crate::model::text::say::system(&report.backend), "caveats": report.caveats(), "program": program });
     html(format!("fuzz {}", report.profile).trim_end(), &data, &[COMMON, include_str!("campaign.js")])
 }

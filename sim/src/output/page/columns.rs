@@ -7,12 +7,12 @@ use serde::Serialize;
 use super::programs::Programs;
 use super::summary::Explanation;
 use super::thin::{Thinned, differences};
-use super::trace::{Band, Chart as Numbers, Fate, Message, Span, Trace};
-use crate::backend::RunSummary;
+use crate::analysis::backend::RunSummary;
 use crate::model::ordering::Gather;
-use crate::outcome::Violation;
-use crate::record::BrokenRule;
-use crate::record::legend::Shown;
+use crate::model::outcome::Violation;
+use crate::model::record::BrokenRule;
+use crate::model::record::legend::Shown;
+use crate::model::record::trace::{Band, Chart as Numbers, Fate, Message, Span, Trace};
 
 /// Numbers for the strips of traffic, on all lanes together.
 const STRIPS_MAX: usize = 24_000;

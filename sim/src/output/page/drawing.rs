@@ -1,11 +1,11 @@
 //! What a run can be drawn as, for other tools than a browser.
 
 use super::summary::Summary;
-use super::trace::Trace;
 use super::{mermaid, perfetto};
-use crate::backend::RunSummary;
-use crate::record::Drawing;
-use crate::record::legend::Legend;
+use crate::analysis::backend::RunSummary;
+use crate::model::record::Drawing;
+use crate::model::record::legend::Legend;
+use crate::model::record::trace::Trace;
 
 impl Drawing {
     /// The run as the other tool reads it.

@@ -12,13 +12,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use super::trace::{DOWN, Fate, Lane, Trace};
 use crate::model::ordering::OrderByKey;
+use crate::model::record::trace::{DOWN, Fate, Lane, Trace};
 
-use crate::backend::RunSummary;
-use crate::record::basis::{SKIPPED, WARNING};
-use crate::record::legend::Legend;
-use crate::say;
+use crate::analysis::backend::RunSummary;
+use crate::model::record::basis::{SKIPPED, WARNING};
+use crate::model::record::legend::Legend;
+use crate::model::text::say;
 
 /// Most lanes that fit next to each other.
 const LANES_MAX: usize = 12;
@@ -325,10 +325,10 @@ fn escaped(text: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use super::super::trace::Span;
     use super::*;
-    use crate::outcome::Verdict;
-    use crate::page::summary::Summary;
+    use crate::model::outcome::Verdict;
+    use crate::model::record::trace::Span;
+    use crate::output::page::summary::Summary;
 
     const RUN: Summary<'_> = Summary {
         why: None,

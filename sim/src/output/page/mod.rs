@@ -17,10 +17,10 @@ mod run;
 mod summary;
 pub mod thin;
 
-pub use crate::library::{export, of_drill};
-pub use crate::record::legend::{Frames, Leads, Legend, Sign};
+pub use crate::frontend::library::{export, of_drill};
+pub use crate::model::record::legend::{Frames, Leads, Legend, Sign};
 #[doc(inline)]
-pub use crate::record::{Drawing, trace};
+pub use crate::model::record::{Drawing, trace};
 pub use html::{COMMON, html};
 pub(crate) use programs::{Line, LineKind, Programs};
 pub use render::page;
@@ -30,4 +30,4 @@ pub(crate) use run::{legend, of_system, trace as trace_of};
 pub use summary::{Believed, Explanation, Summary};
 
 #[expect(deprecated, reason = "released items keep their paths")]
-pub use crate::compat::functions::{draw_page as draw, of_run};
+pub use crate::frontend::compat::functions::{draw_page as draw, of_run};

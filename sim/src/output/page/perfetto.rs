@@ -17,9 +17,9 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::thin::{complete, is_in};
-use super::trace::{Band, Chart, DOWN, Fate, Lane, Message, Session, Span, Trace};
-use crate::backend::RunSummary;
-use crate::record::legend::Legend;
+use crate::analysis::backend::RunSummary;
+use crate::model::record::legend::Legend;
+use crate::model::record::trace::{Band, Chart, DOWN, Fate, Lane, Message, Session, Span, Trace};
 
 /// The process of the drill itself; those of the lanes follow.
 const DRILL: usize = 1;

@@ -3,8 +3,8 @@
 use serde::Serialize;
 
 use super::thin::differences;
-use crate::clients::{self, Reply};
-use crate::inspect::Sync;
+use crate::model::clients::{self, Reply};
+use crate::running::inspect::Sync;
 
 /// Of more lines, operations or syncs, those in the middle are left out.
 const LINES_MAX: usize = 200_000;
@@ -121,9 +121,9 @@ fn operation(entry: &clients::Entry, is_named: bool) -> Operation {
         Some(Reply::Value(None)) => "nothing".to_owned(),
         Some(Reply::Value(Some(number)) | Reply::Token(number)) => number.to_string(),
         // Each read of a set repeats all of it.
-        Some(Reply::Values(values)) => crate::say::counted(values.len(), "value"),
-        Some(Reply::List(values)) => crate::say::counted(values.len(), "value"),
-        Some(Reply::Lists(lists)) => crate::say::counted(lists.len(), "list"),
+        Some(Reply::Values(values)) => crate::model::text::say::counted(values.len(), "value"),
+        Some(Reply::List(values)) => crate::model::text::say::counted(values.len(), "value"),
+        Some(Reply::Lists(lists)) => crate::model::text::say::counted(lists.len(), "list"),
         Some(Reply::Balances(balances)) => format!("{balances:?}"),
     };
     Operation {

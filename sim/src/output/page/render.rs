@@ -5,9 +5,9 @@ use super::html::{COMMON, html};
 use super::programs::Programs;
 use super::summary::{Explanation, Summary};
 use super::thin::thin;
-use super::trace::Trace;
-use crate::backend::RunSummary;
-use crate::record::legend::Legend;
+use crate::analysis::backend::RunSummary;
+use crate::model::record::legend::Legend;
+use crate::model::record::trace::Trace;
 
 /// The scripts of a run, in the order in which they are read.
 const RUN: &[&str] = &[

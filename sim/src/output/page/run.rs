@@ -5,12 +5,12 @@ use firedrill_world::HostIx;
 use super::programs::Programs;
 use super::render::page_with;
 use super::summary::Explanation;
-use super::trace::{Band, DOWN, Fate, Lane, Mark, Message, Span, Trace};
-use crate::backend::RunSummary;
+use crate::analysis::backend::RunSummary;
 use crate::model::ordering::OrderByKey;
-use crate::record::legend::Legend;
-use crate::record::{Event, EventKind, Record};
-use crate::scenario::{DrillSpec, describe};
+use crate::model::record::legend::Legend;
+use crate::model::record::trace::{Band, DOWN, Fate, Lane, Mark, Message, Span, Trace};
+use crate::model::record::{Event, EventKind, Record};
+use crate::model::scenario::{DrillSpec, describe};
 
 /// Firings that are drawn: a step may fire after every answer.
 const SPANS_MAX: usize = 1_000;

@@ -2,12 +2,12 @@
 
 use serde::Serialize;
 
-use crate::backend::{Head, Outcome, RunSummary};
-use crate::outcome::{Entry, ExpectationResult, Verdict, Violation};
-use crate::record::basis::SKIPPED;
-use crate::record::{BrokenRule, Conclusion, Expectation, FailureKind};
-use crate::scenario::CHECKED;
-use crate::why::Why;
+use crate::analysis::backend::{Head, Outcome, RunSummary};
+use crate::analysis::why::Why;
+use crate::model::outcome::{Entry, ExpectationResult, Verdict, Violation};
+use crate::model::record::basis::SKIPPED;
+use crate::model::record::{BrokenRule, Conclusion, Expectation, FailureKind};
+use crate::model::scenario::CHECKED;
 
 /// What a page says of a run beside what happened.
 #[derive(Debug, Clone, Serialize)]

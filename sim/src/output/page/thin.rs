@@ -6,9 +6,9 @@
 
 use std::collections::BTreeMap;
 
-use super::trace::{Mark, Message, Trace};
 use crate::model::ordering::OrderByKey;
-use crate::outcome::{ExpectationResult, Violation};
+use crate::model::outcome::{ExpectationResult, Violation};
+use crate::model::record::trace::{Mark, Message, Trace};
 
 /// Frames on a page: about 16 bytes each.
 const MESSAGES_MAX: usize = 36_000;
@@ -164,8 +164,8 @@ fn highs_and_lows(points: &[(u64, Option<f64>)], stretches: usize) -> Vec<(u64, 
 
 #[cfg(test)]
 mod tests {
-    use super::super::trace::{Fate, Span};
     use super::*;
+    use crate::model::record::trace::{Fate, Span};
 
     fn message(sent_us: u64) -> Message {
         Message {

@@ -6,12 +6,12 @@ use std::path::Path;
 
 use miette::Diagnostic;
 
-use super::{Case, Fact, Finding, Level, Place, Results, Rule, Verdict, from_root};
-use crate::backend::StepText;
-use crate::exit::Exit;
-use crate::file::{Report, SourceFile, Span};
-use crate::record::{BrokenRule, Expectation};
-use crate::say::{counted, seconds};
+use super::{Case, Finding, Level, Place, Results, Rule, Verdict, from_root};
+use crate::analysis::backend::StepText;
+use crate::model::exit::Exit;
+use crate::model::file::{Report, SourceFile, Span};
+use crate::model::record::{BrokenRule, Expectation};
+use crate::model::text::say::{Fact, counted, seconds};
 
 /// A drill that ran, and what its findings are made of.
 #[derive(Debug, Clone, Copy)]

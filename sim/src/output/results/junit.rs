@@ -72,7 +72,7 @@ fn test(xml: &mut Xml, case: &Case) {
     xml.close("testcase");
 }
 
-fn properties(xml: &mut Xml, facts: &[super::Fact]) {
+fn properties(xml: &mut Xml, facts: &[crate::model::text::say::Fact]) {
     if facts.is_empty() {
         return;
     }

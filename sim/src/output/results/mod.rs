@@ -20,9 +20,9 @@ pub(crate) use self::drill::JudgedDrill;
 pub use self::drill::{broke, invalid, of_run, skipped};
 pub use self::summary::{append as append_summary, markdown};
 pub(crate) use self::summary::{append_with as append_summary_with, cell as markdown_cell};
-pub use crate::compat::results::Drill;
-use crate::exit::Exit;
-use crate::file::{SourceFile, Span};
+pub use crate::frontend::compat::results::Drill;
+use crate::model::exit::Exit;
+use crate::model::file::{SourceFile, Span};
 
 /// The format of results.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -56,7 +56,7 @@ pub struct Results {
     pub cases: Vec<Case>,
 }
 
-pub use crate::say::Fact;
+pub use crate::model::text::say::Fact;
 
 /// One thing that was judged: a drill, or an invariant or a goal of a campaign.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -9,7 +9,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::{Value, json};
 
 use super::{Case, Finding, Level, Place, Results, Rule};
-use crate::exit::Exit;
+use crate::model::exit::Exit;
 use crate::model::ordering::Gather;
 
 const SCHEMA: &str =

@@ -6,7 +6,7 @@ use std::fs::OpenOptions;
 use std::io::Write;
 
 use super::{Case, Finding, Level, Results, Verdict};
-use crate::exit::Exit;
+use crate::model::exit::Exit;
 
 /// Where GitHub wants a step's summary.
 const VARIABLE: &str = "GITHUB_STEP_SUMMARY";

@@ -11,7 +11,7 @@ pub(crate) use self::plain::{excerpt, report};
 mod graphical {
     use miette::{Diagnostic, GraphicalReportHandler, GraphicalTheme};
 
-    use crate::file::Report;
+    use crate::model::file::Report;
 
     pub(crate) fn report(report: &Report, has_colours: bool, cells: usize) -> String {
         report.render(
@@ -37,8 +37,8 @@ mod plain {
 
     use miette::{Diagnostic, LabeledSpan, SourceCode};
 
-    use crate::file::Report;
-    use crate::terminal::wrap::width;
+    use crate::model::file::Report;
+    use crate::output::terminal::wrap::width;
 
     // Releases without the feature had this method, so their callers may have turned the default features off.
     #[cfg(not(feature = "standalone"))]
@@ -89,13 +89,14 @@ mod plain {
 
 #[cfg(test)]
 mod tests {
-    use crate::scenario::{Dialect, DrillSpec};
+    use crate::model::scenario::{Dialect, DrillSpec};
 
     #[test]
     fn the_plain_layout_underlines_the_place() {
         let text = "nodes.count = 1\r\n\tsed = 7 # é\r\n";
         let report =
-            DrillSpec::parse(text, "a.toml".as_ref(), &crate::file::read, &Dialect::default()).unwrap_err();
+            DrillSpec::parse(text, "a.toml".as_ref(), &crate::model::file::read, &Dialect::default())
+                .unwrap_err();
 
         let shown = super::plain::report(&report, false, 80);
         assert!(shown.contains("    a.toml:2:2\n     sed = 7 # é\n     ^^^ "), "{shown}");

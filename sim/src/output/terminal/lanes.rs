@@ -12,13 +12,14 @@ use std::time::Duration;
 use anstyle::Style;
 
 use super::line::Line;
-use super::style::{BAD, FAINT, FAULT, GOOD, STRONG, count, moment, paint, span};
+use super::style::{BAD, FAINT, FAULT, GOOD, STRONG, paint};
 use super::timeline::{Row, columns, dress};
 use super::wrap::{padded, width, wrap};
 use crate::model::ordering::OrderByKey;
-use crate::outcome::EntryKind;
-use crate::record::legend::{Leads, Legend};
-use crate::record::trace::{Band, DOWN, Lane, Span, Trace};
+use crate::model::outcome::EntryKind;
+use crate::model::record::legend::{Leads, Legend};
+use crate::model::record::trace::{Band, DOWN, Lane, Span, Trace};
+use crate::model::text::say::{count, moment, span};
 
 /// Least width for the words beside the lanes.
 const TEXT_MIN: usize = 40;

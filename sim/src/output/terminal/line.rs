@@ -1,7 +1,7 @@
 //! A line of a timeline, as the terminal lays it out.
 
-use crate::outcome::{Entry, EntryKind};
-use crate::record::{Event, EventKind};
+use crate::model::outcome::{Entry, EntryKind};
+use crate::model::record::{Event, EventKind};
 
 /// An event of a record, or an entry of a released timeline.
 pub trait Line {

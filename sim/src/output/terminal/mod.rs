@@ -27,6 +27,6 @@ pub fn cells() -> usize {
 }
 
 /// A file's problems, as people read them, without colours.
-pub fn render(report: &crate::file::Report) -> String {
+pub fn render(report: &crate::model::file::Report) -> String {
     diagnostic::report(report, false, cells())
 }

@@ -3,11 +3,11 @@
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use super::style::{BAD, FAINT, STRONG, paint, span};
+use super::style::{BAD, FAINT, STRONG, paint};
 use super::wrap::hanging;
-use crate::inspect::{Process, Thread};
-use crate::say::{counted, seconds};
-use crate::text::inert;
+use crate::model::text::inert;
+use crate::model::text::say::{counted, seconds, span};
+use crate::running::inspect::{Process, Thread};
 
 /// Threads that wait alike in the same place are told once, with at most so many `frames`.
 pub(crate) fn told<'a>(

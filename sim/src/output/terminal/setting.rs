@@ -2,7 +2,8 @@
 
 use firedrill_world::LinkSpec;
 
-use super::style::{bytes, percent, plural, span};
+use super::style::{bytes, percent, plural};
+use crate::model::text::say::span;
 
 /// `3 nodes: a, b, c`.
 pub fn nodes(hosts: &[String]) -> String {

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use anstyle::{AnsiColor, Style};
 
-use crate::say::trimmed;
-pub use crate::say::{count, moment, span};
+use crate::model::text::say::trimmed;
+pub use crate::model::text::say::{count, moment, span};
 
 /// Titles.
 pub const STRONG: Style = Style::new().bold();

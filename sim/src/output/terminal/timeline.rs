@@ -8,10 +8,11 @@ use std::fmt;
 use anstyle::Style;
 
 use super::line::Line;
-use super::style::{ASKED, BAD, FAINT, FAULT, STRONG, count, moment, paint};
+use super::style::{ASKED, BAD, FAINT, FAULT, STRONG, paint};
 use super::wrap::{hanging, padded, width};
-use crate::outcome::{Entry, EntryKind};
-use crate::record::{Event, EventKind};
+use crate::model::outcome::{Entry, EntryKind};
+use crate::model::record::{Event, EventKind};
+use crate::model::text::say::{count, moment};
 
 /// A timeline this short is never folded.
 const UNFOLDED_LINES_MAX: usize = 40;

@@ -14,9 +14,9 @@ use std::time::{Duration, Instant};
 use super::lanes::Lanes;
 use super::line::Line;
 use super::timeline::{Fold, Row, rows};
-use crate::outcome::Entry;
-use crate::record::legend::Legend;
-use crate::record::trace::Trace;
+use crate::model::outcome::Entry;
+use crate::model::record::legend::Legend;
+use crate::model::record::trace::Trace;
 
 /// Time between two checks of the clock.
 const FRAME: Duration = Duration::from_millis(40);
@@ -237,7 +237,7 @@ fn lively(moments: &[u64]) -> Vec<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::outcome::EntryKind;
+    use crate::model::outcome::EntryKind;
 
     fn schedule(moments_ms: &[u64], speed: Option<&str>, is_watched: bool) -> Schedule {
         let entry = |ms: &u64| Entry {

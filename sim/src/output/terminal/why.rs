@@ -2,10 +2,10 @@
 
 use std::fmt::Write as _;
 
-use crate::say::seconds;
-use crate::terminal::style::{BAD, FAINT, FAULT, STRONG, count, paint};
-use crate::terminal::wrap::hanging;
-use crate::why::{Difference, Event, EventKind, Jump, Varied, Why};
+use super::style::{BAD, FAINT, FAULT, STRONG, paint};
+use super::wrap::hanging;
+use crate::analysis::why::{Difference, Event, EventKind, Jump, Varied, Why};
+use crate::model::text::say::{count, seconds};
 
 /// Cells before a curve, for its name.
 const LABEL: usize = 20;

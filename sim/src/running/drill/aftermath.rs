@@ -8,10 +8,10 @@ use super::conductor::Conductor;
 use super::levers::{Levers as _, Run};
 use super::options::Phases;
 use super::simulated::Simulated;
-use crate::orchestrator::Phase;
-use crate::record::EventKind;
-use crate::scenario::Trigger;
-use crate::system::{System, When};
+use crate::model::record::EventKind;
+use crate::model::scenario::Trigger;
+use crate::running::orchestrator::Phase;
+use crate::running::system::{System, When};
 
 /// How long a recovered cluster has to stay so.
 const STAYS_FOR: Duration = Duration::from_secs(1);

@@ -10,7 +10,7 @@ use firedrill_world::{HostIx, Instant};
 
 use super::branch::Branch;
 use super::standing::Token;
-use crate::scenario::StepIx;
+use crate::model::scenario::StepIx;
 
 /// Something of a system's own that is due at a moment, such as the next request of a client.
 pub trait Task {

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use firedrill_world::{Fault, HostIx, Instant, Rng, Seed, micros};
 
-use crate::record::Change;
-use crate::scenario::{Act, Action, Cast, StepIx};
+use crate::model::record::Change;
+use crate::model::scenario::{Act, Action, Cast, StepIx};
 
 /// Where a run leaves the course that its seed gives it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -107,7 +107,7 @@ impl Variation {
 
     pub(super) fn leaves_out(&self, step: StepIx, action: &Action, now: Instant) -> bool {
         // A `heal` or a `restart` may be what saves a future.
-        let is_fault = || action.verb.lasts() || crate::fuzz::GOES_DOWN.contains(&action.verb.name);
+        let is_fault = || action.verb.lasts() || crate::running::fuzz::GOES_DOWN.contains(&action.verb.name);
         self.plan(step) == Plan::LeaveOut || (self.until.is_some_and(|until| now > until) && is_fault())
     }
 

@@ -16,12 +16,12 @@ use super::expect::Demand as _;
 use super::levers::{Levers, Run, Trace};
 use super::standing::{Standing, Token};
 use super::targets::without_target;
-use crate::record::{Change, Firing, Record};
-use crate::say::time;
-use crate::scenario::{
+use crate::model::record::{Change, Firing, Record};
+use crate::model::scenario::{
     Act, Action, Cast, DrillSpec, Expect, Fact, Moment, Pattern, Setting, Start, Step, StepIx, Target,
     Trigger, Window,
 };
+use crate::model::text::say::time;
 
 /// How long a step is put off while nodes are asked for their roles.
 const ASK_AGAIN: Duration = Duration::from_millis(1);

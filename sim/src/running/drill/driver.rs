@@ -12,15 +12,14 @@ use firedrill_world::HostIx;
 use super::options::Options;
 use super::play::{Unplayed, Unseen, check_drill, inspect, judge, play_repaired, roles};
 use super::snapshot::{self, Snapshot};
-use crate::file::{Report, Resolver};
-use crate::fuzz::TestPairs;
-use crate::fuzz::{Recovery, Survey, drawn, possible_faults, spare};
-use crate::inspect::{Evidence, Look, Repair};
-use crate::record::Record;
-use crate::scenario::stack::FaultVerb;
-use crate::scenario::{Dialect, DrillSpec, FuzzOptions};
-use crate::stop::{SharedFlag, Stop};
-use crate::system::{Apart, System, Words};
+use crate::model::file::{Report, Resolver};
+use crate::model::record::Record;
+use crate::model::scenario::stack::FaultVerb;
+use crate::model::scenario::{Dialect, DrillSpec, FuzzOptions};
+use crate::running::fuzz::{Recovery, Survey, TestPairs, drawn, possible_faults, spare};
+use crate::running::inspect::{Evidence, Look, Repair};
+use crate::running::stop::{SharedFlag, Stop};
+use crate::running::system::{Apart, System, Words};
 
 /// The random drill of each seed.
 pub type Random = Box<dyn Fn(u64) -> DrillSpec + Send + Sync>;
@@ -53,12 +52,12 @@ pub trait Driver: Clone + Send + Sync + 'static {
         None
     }
 
-    /// As [`Linux::shared_flag`](crate::system::Linux::shared_flag).
+    /// As [`Linux::shared_flag`](crate::running::system::Linux::shared_flag).
     fn shared_flag() -> Option<SharedFlag> {
         None
     }
 
-    /// As [`Linux::first_differing_call`](crate::system::Linux::first_differing_call).
+    /// As [`Linux::first_differing_call`](crate::running::system::Linux::first_differing_call).
     fn compare_calls(_play: &dyn Fn()) -> Option<[String; 2]> {
         None
     }
@@ -68,7 +67,7 @@ pub trait Driver: Clone + Send + Sync + 'static {
         BTreeMap::new()
     }
 
-    /// As [`Linux::files_changed_since`](crate::system::Linux::files_changed_since).
+    /// As [`Linux::files_changed_since`](crate::running::system::Linux::files_changed_since).
     fn changed_files_of_last_run(_since: SystemTime) -> Vec<String> {
         Vec::new()
     }

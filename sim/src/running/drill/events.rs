@@ -5,14 +5,13 @@ use std::collections::BTreeSet;
 use firedrill_world::{HostIx, Instant};
 
 use super::expect::{Decision, Expectations};
-use crate::record::{BrokenRule, Event, EventKind, Expectation, KernelNote};
-use crate::say::{line_has, untimed};
-use crate::scenario::{
+use crate::model::record::{BrokenRule, Event, EventKind, Expectation, KernelNote};
+use crate::model::scenario::{
     self, Action, Breakpoint, DrillSpec, Fact, Pattern, Start, StepIx, Subject, Trigger, describe,
 };
-use crate::system::About;
-use crate::system::Calls;
-use crate::text::inert;
+use crate::model::text::inert;
+use crate::model::text::say::{line_has, untimed};
+use crate::running::system::{About, Calls};
 
 /// The events of one run.
 #[non_exhaustive]

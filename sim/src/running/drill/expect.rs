@@ -20,11 +20,11 @@
 
 use firedrill_world::Instant;
 
-use crate::outcome::ExpectationResult;
-use crate::record::{Expectation, ExpectationState};
-use crate::say::time;
-use crate::scenario::{Expect, Moment, Window};
-use crate::stop::Decided;
+use crate::model::outcome::ExpectationResult;
+use crate::model::record::{Expectation, ExpectationState};
+use crate::model::scenario::{Expect, Moment, Window};
+use crate::model::text::say::time;
+use crate::running::stop::Decided;
 
 /// What an expectation can demand.
 pub trait Demand {
@@ -319,7 +319,7 @@ impl<'s, F: Demand> Expectations<'s, F> {
 
     /// The verdicts, in the order of the file.
     pub fn results(&self, say: impl Fn(&Expect<F, F::Event>) -> String) -> Vec<ExpectationResult> {
-        crate::record::results(&self.recorded(say))
+        crate::model::record::results(&self.recorded(say))
     }
 
     /// The same for a record.
@@ -367,7 +367,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::file::Span;
+    use crate::model::file::Span;
 
     /// A fact about one value, or an event.
     #[derive(Debug, Clone, Copy, PartialEq, Eq)]

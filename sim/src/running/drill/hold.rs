@@ -1,10 +1,10 @@
-//! Holds a run at a moment, for a [look](crate::inspect).
+//! Holds a run at a moment, for a [look](crate::running::inspect).
 
 use firedrill_world::Instant;
 
-use crate::inspect::{Inspector, Moment};
-use crate::scenario::StepIx;
-use crate::system::System;
+use crate::model::scenario::StepIx;
+use crate::running::inspect::{Inspector, Moment};
+use crate::running::system::System;
 
 /// The look that a run is played for, if any.
 pub(super) struct Hold<S: System> {

@@ -7,7 +7,7 @@ use firedrill_world::{Fault, FaultId, HostIx, Instant, Rng};
 use super::agenda::{Agenda, Task};
 use super::expect::Demand;
 use super::standing::Token;
-use crate::scenario::{Action, StepIx};
+use crate::model::scenario::{Action, StepIx};
 
 /// Goes on, or ends because something broke.
 pub type Run = ControlFlow<()>;

@@ -61,13 +61,13 @@ pub use watchdog::Pulse;
 pub(crate) use watchdog::is_stuck;
 
 #[expect(deprecated, reason = "released items keep their paths")]
-pub use crate::compat::functions::{check, run, run_twice};
+pub use crate::frontend::compat::functions::{check, run, run_twice};
 pub use options::Options;
 #[doc(hidden)]
 pub use recorder::Recorder;
 #[doc(hidden)]
 pub use vacuous::warn_of_early_expectations;
 
-pub use crate::library::{Judgement, Outcome, judge_drill, run_drill, run_drill_twice};
+pub use crate::frontend::library::{Judgement, Outcome, judge_drill, run_drill, run_drill_twice};
 #[doc(inline)]
-pub use crate::record::{Beliefs, Change, Conclusion, FailureKind, Firing, Mark};
+pub use crate::model::record::{Beliefs, Change, Conclusion, FailureKind, Firing, Mark};

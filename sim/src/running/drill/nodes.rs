@@ -3,8 +3,8 @@
 use firedrill_world::{HostIx, HostState, Sim};
 
 use super::expect::{Demand, Witnesses};
-use crate::scenario::{Belief, Claim, DrillSpec, Fact, Pattern};
-use crate::system::{System, Words};
+use crate::model::scenario::{Belief, Claim, DrillSpec, Fact, Pattern};
+use crate::running::system::{System, Words};
 
 /// The nodes of a run, as expectations ask them.
 pub(super) struct Nodes<'a, S: System> {
@@ -83,7 +83,12 @@ impl<S: System> Witnesses<Fact> for Nodes<'_, S> {
             if self.is_mute(host) {
                 return format!("{} is paused", name(host));
             }
-            format!("{} has {} {}", name(host), claim.subject, crate::text::inert::line(&belief.say(name)))
+            format!(
+                "{} has {} {}",
+                name(host),
+                claim.subject,
+                crate::model::text::inert::line(&belief.say(name))
+            )
         };
         self.answers(claim).map(say).collect()
     }

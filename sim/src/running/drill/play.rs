@@ -15,14 +15,14 @@ use super::levers::{Levers, Run};
 use super::options::{Options, Phases};
 use super::settings::Settings;
 use super::simulated::{DISK, Simulated, record};
-use crate::file::{Problems, Report};
-use crate::inspect::{Aim, Evidence, Inspector, Look, Moment, Repair};
-use crate::record::{BrokenRule, Record};
-use crate::say::time;
-use crate::scenario::{DrillSpec, NO_PANIC, Trigger, shared_luck};
-use crate::stop::Stop;
-use crate::system::{Role, System, Words};
-use crate::verdict::Waivers;
+use crate::model::file::{Problems, Report};
+use crate::model::record::{BrokenRule, Record};
+use crate::model::scenario::{DrillSpec, NO_PANIC, Trigger, shared_luck};
+use crate::model::text::say::time;
+use crate::model::verdict::Waivers;
+use crate::running::inspect::{Aim, Evidence, Inspector, Look, Moment, Repair};
+use crate::running::stop::Stop;
+use crate::running::system::{Role, System, Words};
 
 thread_local! {
     static PLAYING: Cell<bool> = const { Cell::new(false) };
@@ -169,7 +169,7 @@ impl<'s, S: System> Playing<'s, S> {
     ) -> Result<Result<Self, Box<BrokenRule>>, Unplayed> {
         let settings = Settings::new(scenario).map_err(Unplayed::Invalid)?;
         let _alone = S::alone();
-        crate::cost::begin_run();
+        crate::running::cost::begin_run();
         let own = options.seed.unwrap_or(scenario.seed);
         // Only programs share their luck. To another system the key `shared_boot` may mean anything.
         let shared = S::linux().and(shared_luck(scenario, own));
@@ -272,7 +272,7 @@ fn own_panic<S: System>(scenario: &DrillSpec, outcome: &Record) -> Option<Report
 
 /// Why a run that failed says nothing of the system.
 fn no_outcome(scenario: &DrillSpec, seed: u64, lack: &BrokenRule) -> Report {
-    let fact = crate::text::inert::lines(&scenario.secrets().mask(&lack.fact));
+    let fact = crate::model::text::inert::lines(&scenario.secrets().mask(&lack.fact));
     let (what, to_do) = fact.split_once('\n').unwrap_or((&fact, ""));
     let at = time(Duration::from_micros(lack.at_us));
     let off = format!(
@@ -303,7 +303,11 @@ fn caught<T>(action: impl FnOnce() -> T) -> Result<T, Box<BrokenRule>> {
             oracle: NO_PANIC.name,
             invariant: NO_PANIC.demands,
 
-            fact: format!("a panic{}: {}", PANICKED_AT.take(), crate::text::inert::lines(&said(&*panic))),
+            fact: format!(
+                "a panic{}: {}",
+                PANICKED_AT.take(),
+                crate::model::text::inert::lines(&said(&*panic))
+            ),
             contradiction: "a node has to handle whatever peers, clients and disks do".to_owned(),
             ..BrokenRule::default()
         })

@@ -5,13 +5,11 @@ use std::time::Duration;
 
 use firedrill_world::{HostIx, Instant};
 
-use crate::clients::{Entry, Op, Reply};
-use crate::clients::{History, Workload};
-use crate::clients::{HistoryError, judge};
-use crate::record::BrokenRule;
-use crate::record::basis::Basis;
-use crate::scenario::{DrillSpec, InvariantRow, LINEARIZABLE, WORKLOAD};
-use crate::verdict::Cause;
+use crate::model::clients::{Entry, History, HistoryError, Op, Reply, judge};
+use crate::model::record::BrokenRule;
+use crate::model::record::basis::Basis;
+use crate::model::scenario::{DrillSpec, InvariantRow, LINEARIZABLE, WORKLOAD, Workload};
+use crate::model::verdict::Cause;
 
 /// Records operations, and judges them at the end of a run.
 #[derive(Debug, Default)]

@@ -4,9 +4,9 @@ use std::fmt;
 
 use firedrill_world::{Duration, Instant};
 
-use crate::record::Record;
-use crate::say::time;
-use crate::scenario::DrillSpec;
+use crate::model::record::Record;
+use crate::model::scenario::DrillSpec;
+use crate::model::text::say::time;
 
 /// Two runs of one scenario and one seed that part.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -40,8 +40,8 @@ pub(crate) fn parting(scenario: &DrillSpec, first: &Record, second: &Record) -> 
     }
     let event = first.marks.iter().zip(&second.marks).take_while(|(one, other)| one == other).count();
     let hosts: Vec<String> = scenario.hosts.iter().map(|host| host.name.clone()).collect();
-    let happenings =
-        [first, second].map(|run| crate::record::trail::happening(&run.marks, &run.labels, event, &hosts));
+    let happenings = [first, second]
+        .map(|run| crate::model::record::trail::happening(&run.marks, &run.labels, event, &hosts));
     let at = happenings.iter().flatten().map(|it| Instant::from_micros(it.at_us)).min().unwrap_or(first.end);
     let mut happened = happenings.map(|happening| match happening {
         Some(it) => format!("at {}: {}", time(Duration::from_micros(it.at_us)), it.text),

@@ -4,10 +4,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use firedrill_world::HostIx;
 
-use crate::file::{Problems, Report, Table};
-use crate::scenario::stack::Stack;
-use crate::scenario::{Args, DrillSpec};
-use crate::system::System;
+use crate::model::file::{Problems, Report, Table};
+use crate::model::scenario::stack::Stack;
+use crate::model::scenario::{Args, DrillSpec};
+use crate::running::system::System;
 
 /// The configuration of every host, as of now.
 pub(super) struct Settings<S: System> {
@@ -96,6 +96,6 @@ fn configure<S: System>(
 ) -> Option<S::Config> {
     match S::linux() {
         Some(linux) => linux.configure(table, host, stack, problems),
-        None => crate::file::configured(table, problems),
+        None => crate::model::file::configured(table, problems),
     }
 }

@@ -18,22 +18,22 @@ use super::settings::Settings;
 use super::traffic::Traffic;
 use super::watch::Watch;
 use super::watchdog::Pulse;
-use crate::clients::{Clients, Reply};
-use crate::orchestrator::{NodeReport, Orchestrator, Phase};
-use crate::record::basis::Basis;
-use crate::record::trail::Trail;
-use crate::record::trail::happens;
-use crate::record::{Beliefs, BrokenRule, Call, EventKind, ProcessExit};
-use crate::running::progress;
-use crate::scenario::{
+use crate::model::clients::{Clients, Reply};
+use crate::model::record::basis::Basis;
+use crate::model::record::trail::{Trail, happens};
+use crate::model::record::{Beliefs, BrokenRule, Call, EventKind, ProcessExit};
+use crate::model::scenario::{
     ANSWERS, Claim, ClientLoad, DrillSpec, Fact, InvariantRow, LOG, STAYS_UP, Start, StepIx, TIME_GOES_ON,
     Window,
 };
-use crate::stop::Stop;
-use crate::system::Calls;
-use crate::system::{About, Boot, Cluster, Invariant, Invariants, System, When, Words, judges};
-use crate::text::inert;
-use crate::verdict::Cause;
+use crate::model::text::inert;
+use crate::model::verdict::Cause;
+use crate::running::orchestrator::{NodeReport, Orchestrator, Phase};
+use crate::running::progress;
+use crate::running::stop::Stop;
+use crate::running::system::{
+    About, Boot, Calls, Cluster, Invariant, Invariants, System, When, Words, judges,
+};
 
 mod at_boot;
 mod basis;
@@ -124,7 +124,7 @@ pub(super) struct Simulated<'s, S: System> {
     setup_cost: Duration,
     /// Who has each role, as found out since the last step.
     roles: BTreeMap<String, Vec<HostIx>>,
-    /// See [`Note::Strict`](crate::Note::Strict).
+    /// See [`Note::Strict`](crate::running::system::Note::Strict).
     kinder: Option<&'static str>,
     stop: &'s Stop,
     /// Whether that has ended the run.

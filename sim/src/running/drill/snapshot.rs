@@ -8,13 +8,13 @@ use firedrill_world::Instant;
 
 use super::options::Options;
 use super::play::{Playing, Purpose, limited};
-use crate::record::Record;
-use crate::scenario::{
+use crate::model::record::Record;
+use crate::model::scenario::{
     Breakpoint, DrillSpec, SHARED_BOOT, Start, Step, Trigger, Window, earliest_with_breakpoints, shared_boot,
     shared_luck,
 };
-use crate::stop::Stop;
-use crate::system::{Linux, System, Words};
+use crate::running::stop::Stop;
+use crate::running::system::{Linux, System, Words};
 
 /// A run that is held at a moment. No other simulation can run in this process while it exists.
 pub trait Snapshot {

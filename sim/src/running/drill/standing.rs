@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use firedrill_world::{DiskHealth, Fault, HostIx, LinkSpec, Sieve, Way};
 
-use crate::scenario::Setting;
+use crate::model::scenario::Setting;
 
 /// Names a standing fault, by how many began before it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -176,7 +176,7 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::scenario::LinkChange;
+    use crate::model::scenario::LinkChange;
 
     const A: HostIx = HostIx(0);
     const B: HostIx = HostIx(1);

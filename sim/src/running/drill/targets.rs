@@ -7,8 +7,8 @@
 use firedrill_world::{HostIx, HostState, Rng};
 
 use crate::model::ordering::OrderByKey;
-use crate::scenario::stack::ANY_OF;
-use crate::scenario::{Action, Need, Target, Value};
+use crate::model::scenario::stack::ANY_OF;
+use crate::model::scenario::{Action, Need, Target, Value};
 
 /// Whether a symbol that draws, or means everybody, may take a host.
 type Among<'a> = &'a dyn Fn(&str, HostIx) -> bool;
@@ -132,7 +132,8 @@ pub(super) fn without_target(written: &Action, settled: &Action, names: &[&str])
                 Need::Booted => "not started yet",
                 Need::New => "started already",
             };
-            let who = crate::say::names(hosts.iter().filter_map(|host| names.get(host.0).copied()));
+            let who =
+                crate::model::text::say::names(hosts.iter().filter_map(|host| names.get(host.0).copied()));
             format!("to act on: {who} {} {state}", if hosts.len() == 1 { "is" } else { "are" })
         }
     };

@@ -8,12 +8,13 @@ use firedrill_world::{Effects, Input, Instant, Machine, Now, Source};
 use serde::Deserialize;
 
 use super::*;
-use crate::file::Report;
-use crate::fuzz;
-use crate::outcome::Verdict;
-use crate::scenario::{Belief, DrillSpec, Sort};
-use crate::shrink::{ShrinkLimits, shrink_drill};
-use crate::system::{Boot, System, Words};
+use crate::analysis::shrink::ShrinkLimits;
+use crate::frontend::library::shrink_drill;
+use crate::model::file::Report;
+use crate::model::outcome::Verdict;
+use crate::model::scenario::{Belief, DrillSpec, Sort};
+use crate::running::fuzz;
+use crate::running::system::{Boot, System, Words};
 
 const EVERY: Duration = Duration::from_millis(100);
 
@@ -129,7 +130,8 @@ fn read(drill: &str) -> Result<DrillSpec, Report> {
 
 /// How such a drill ends, also when it was written and read again.
 fn verdict(drill: &str) -> Verdict {
-    let scenario = read(drill).unwrap_or_else(|report| panic!("{}", crate::command::render(&report)));
+    let scenario =
+        read(drill).unwrap_or_else(|report| panic!("{}", crate::output::terminal::render(&report)));
     let text = scenario.to_toml("");
     let none = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
     let words = Words::<Pulse>::of_system();
@@ -144,7 +146,7 @@ fn verdict(drill: &str) -> Verdict {
 
 /// What is wrong with such a drill.
 fn refused(drill: &str) -> String {
-    read(drill).err().map_or_else(String::new, |report| crate::command::render(&report))
+    read(drill).err().map_or_else(String::new, |report| crate::output::terminal::render(&report))
 }
 
 #[test]
@@ -213,7 +215,8 @@ fn an_unknown_kind_of_message_is_named_with_those_there_are() {
 /// A drill that waits for an invariant nobody has would wait for ever.
 #[test]
 fn an_unknown_invariant_is_named_with_what_was_meant() {
-    let of = |drill: &str| crate::command::render(&read(drill).expect_err("there is no such invariant"));
+    let of =
+        |drill: &str| crate::output::terminal::render(&read(drill).expect_err("there is no such invariant"));
     let reports =
         ["[fuzz]\nseeds = 5\nfinds = \"no_panik\"\n", "[oracles.off]\nno_panic = \"it does\"\n"].map(of);
     insta::assert_snapshot!(reports.join("\n"));
@@ -253,7 +256,7 @@ fn settings_that_a_restart_cannot_bring_are_told_at_their_place() {
     let refused = |config: &str| {
         let scenario = read(&drill(config)).expect("only the system knows its settings");
         let report = check_drill::<Pulse>(&scenario).expect_err("the system does not take them");
-        crate::command::render(&report)
+        crate::output::terminal::render(&report)
     };
     insta::assert_snapshot!([refused("{ vote = false }"), refused("{ votes = 3 }")].join("\n"));
 }

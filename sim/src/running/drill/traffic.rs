@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use firedrill_world::{HostIx, Instant, RequestId, Rng, Seed};
 
-use crate::clients::{Entry, Generator, History, Op, Phase, Reply, Workload};
+use crate::model::clients::{Entry, Generator, History, Op, Phase, Reply};
 use crate::model::ordering::Gather;
-use crate::scenario::{CONVERGES, ClientLoad, InvariantRow};
+use crate::model::scenario::{CONVERGES, ClientLoad, InvariantRow, Workload};
 
 /// How often a client asks when it reads everything once more.
 const READS_BACK_EVERY: Duration = Duration::from_millis(1);

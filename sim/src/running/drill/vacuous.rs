@@ -2,11 +2,11 @@
 
 use firedrill_world::Instant;
 
-use crate::record::basis::Basis;
-use crate::record::{Expectation, Firing, Record};
-use crate::say::time;
-use crate::scenario::stack::Faults;
-use crate::scenario::{DrillSpec, Expect, Step, Window};
+use crate::model::record::basis::Basis;
+use crate::model::record::{Expectation, Firing, Record};
+use crate::model::scenario::stack::Faults;
+use crate::model::scenario::{DrillSpec, Expect, Step, Window};
+use crate::model::text::say::time;
 
 impl Record {
     /// Adds the warnings that concern the file's own steps, which random drills do not have.

@@ -7,12 +7,12 @@ use firedrill_world::{Flow, Handled, HostIx, Instant, Machine, Observer, Request
 use xxhash_rust::xxh3::Xxh3;
 
 use super::watchdog::Pulse;
-use crate::clients::{Replies, Reply};
-use crate::orchestrator::NodeReport;
-use crate::record::trail::{Mark, Trail};
-use crate::text::Secrets;
+use crate::model::clients::{Replies, Reply};
+use crate::model::record::trail::{Mark, Trail};
+use crate::model::text::Secrets;
+use crate::running::orchestrator::NodeReport;
 
-/// See [`Linux::reports`](crate::system::Linux::reports).
+/// See [`Linux::reports`](crate::running::system::Linux::reports).
 type Reports<M> = fn(&M) -> &[(usize, NodeReport)];
 
 /// What happened since the conductor looked last, and the fingerprint of everything so far.

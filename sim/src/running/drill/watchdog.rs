@@ -7,8 +7,8 @@ use std::time::Duration;
 
 use firedrill_world::Instant;
 
-use crate::say::time;
-use crate::stall::Stall;
+use crate::model::text::say::time;
+use crate::running::stall::Stall;
 
 /// How long a node may take for one input. Most take microseconds.
 const PATIENCE: Duration = Duration::from_secs(10);

@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use firedrill_world::{Effects, Input, Instant, Machine, Now};
 
-use super::{Options, Outcome, run_drill};
-use crate::scenario::{Belief, DrillSpec, Sort};
-use crate::shrink::{ShrinkLimits, shrink_drill};
-use crate::system::{About, Boot, System, Words};
+use super::Options;
+use crate::analysis::shrink::ShrinkLimits;
+use crate::frontend::library::{Outcome, run_drill, shrink_drill};
+use crate::model::scenario::{Belief, DrillSpec, Sort};
+use crate::running::system::{About, Boot, System, Words};
 
 /// How often a node beats.
 const SECOND: Duration = Duration::from_secs(1);
@@ -95,7 +96,7 @@ fn play(drill: &str) -> Outcome {
 
 /// Whether each expectation of a drill held, and what was seen where it did not.
 fn judged(drill: &str) -> Vec<Result<(), String>> {
-    let judge = |result: crate::outcome::ExpectationResult| {
+    let judge = |result: crate::model::outcome::ExpectationResult| {
         if result.held { Ok(()) } else { Err(result.seen.unwrap_or_default()) }
     };
     play(drill).expectations.into_iter().map(judge).collect()
@@ -259,7 +260,7 @@ fn a_smaller_drill_misses_an_expectation_that_began_to_count() {
         beats = { at_least = 5, on = "a" }
         "#,
     );
-    let failure = crate::outcome::Failure::Expectation;
+    let failure = crate::model::outcome::Failure::Expectation;
     let shrunk =
         shrink_drill(&Hearts, &scenario.unwrap(), &failure, Options::default(), ShrinkLimits::default())
             .unwrap();
@@ -269,7 +270,8 @@ fn a_smaller_drill_misses_an_expectation_that_began_to_count() {
 
 /// When steps fired, in milliseconds, and what they did.
 fn fired(drill: &str) -> Vec<(u64, String)> {
-    let faults = play(drill).story.into_iter().filter(|entry| entry.kind == crate::outcome::EntryKind::Fault);
+    let faults =
+        play(drill).story.into_iter().filter(|entry| entry.kind == crate::model::outcome::EntryKind::Fault);
     faults.map(|entry| (entry.at_us / 1_000, entry.text)).collect()
 }
 

@@ -7,8 +7,8 @@ use std::time::Duration;
 use firedrill_world::HostIx;
 use serde::{Deserialize, Serialize};
 
-use crate::record::Call;
-use crate::scenario::Operation;
+use crate::model::record::Call;
+use crate::model::scenario::Operation;
 
 /// A kind of call that one host makes repeatedly.
 #[derive(Debug, Clone, Serialize, Deserialize)]

@@ -9,10 +9,10 @@ use firedrill_world::{HostIx, Seed};
 
 use super::draw::{Draw, GOES_DOWN, at, is_drawn};
 use super::survey::{Phase, Point, Survey};
-use crate::file::Form;
+use crate::model::file::Form;
 use crate::model::ordering::OrderByKey;
-use crate::scenario::stack::{Role, Stack};
-use crate::scenario::{
+use crate::model::scenario::stack::{Role, Stack};
+use crate::model::scenario::{
     Action, Breakpoint, DrillSpec, FuzzOptions, Operation, SEEDS_A_BOOT, Start, Step, StepIx, Target,
     Trigger, Value, Verb,
 };

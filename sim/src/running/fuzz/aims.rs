@@ -13,8 +13,8 @@ use super::survey::phrase;
 use super::test_rota::TestPairs;
 use super::timed::{Timed, acts_on_hosts, millis};
 use crate::model::ordering::OrderByKey;
-use crate::record::{Event, EventKind};
-use crate::scenario::{
+use crate::model::record::{Event, EventKind};
+use crate::model::scenario::{
     Action, Breakpoint, DrillSpec, Operation, SYMBOLS, Start, Step, Target, Trigger, Value, Verb,
 };
 

@@ -4,8 +4,8 @@ use firedrill_world::{HostIx, Seed};
 
 use super::draw::Draw;
 use super::settings::sole_survivors;
-use crate::scenario::stack::{Faults, Stack};
-use crate::scenario::{Dialect, DrillSpec, FuzzOptions, Start, Step, Target, Trigger, without_steps};
+use crate::model::scenario::stack::{Faults, Stack};
+use crate::model::scenario::{Dialect, DrillSpec, FuzzOptions, Start, Step, Target, Trigger, without_steps};
 
 pub(crate) fn confine(drill: &mut DrillSpec, tuning: &FuzzOptions, words: &Dialect) {
     let mut draw = Draw { rng: Seed::from_u64(drill.seed).fork("confine").rng(), words };

@@ -8,9 +8,9 @@ use std::time::Duration;
 use firedrill_world::{HostIx, micros};
 
 use super::draw::at;
-use crate::file::Table;
-use crate::record::Call;
-use crate::scenario::{
+use crate::model::file::Table;
+use crate::model::record::Call;
+use crate::model::scenario::{
     Action, Breakpoint, Dialect, DrillSpec, FuzzOptions, Start, Step, StepIx, Target, Trigger, Value,
 };
 

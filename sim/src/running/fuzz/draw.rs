@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use firedrill_world::{HostIx, Rng, Seed};
 
-use crate::file::{Form, Key, Span, Table};
+use crate::model::file::{Form, Key, Span, Table};
 use crate::model::ordering::OrderByKey;
-use crate::scenario::{
+use crate::model::scenario::{
     ANSWERS, Act, Action, Dialect, DrillSpec, FuzzOptions, Pattern, SettingRow, Severe, Start, Step, Subject,
     Target, Trigger, Value, Verb, Vocabulary,
 };

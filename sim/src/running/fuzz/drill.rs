@@ -8,8 +8,8 @@ use super::confine::confine;
 use super::draw::{Draw, at, calm_ms, in_order, may_end_below_quorum, may_give_up};
 use super::survey::Survey;
 use super::{programs, stack};
-use crate::file::Table;
-use crate::scenario::{
+use crate::model::file::Table;
+use crate::model::scenario::{
     Action, Breakpoint, CHECKED, ClientLoad, Dialect, DrillSpec, FuzzOptions, Host, Start, Target, made_up,
 };
 

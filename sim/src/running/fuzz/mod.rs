@@ -38,7 +38,7 @@ pub(crate) use self::survey::{Survey, shape};
 pub(crate) use self::test_rota::{TestPairs, TestRota};
 pub(crate) use self::timed::Timed;
 #[expect(deprecated, reason = "released items keep their paths")]
-pub use crate::compat::functions::{campaign, campaign_with, draw};
-pub use crate::library::campaign::{
+pub use crate::frontend::compat::functions::{campaign, campaign_with, draw};
+pub use crate::frontend::library::campaign::{
     Found, Limits, Pace, Played, Progress, aimed_campaign, run_campaign, run_campaign_with,
 };

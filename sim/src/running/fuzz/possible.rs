@@ -4,9 +4,8 @@ use firedrill_world::HostIx;
 
 use super::draw::is_drawn;
 use super::settings::survives;
-use crate::scenario::stack::FaultVerb;
-use crate::scenario::stack::Service;
-use crate::scenario::{Dialect, DrillSpec, Verb};
+use crate::model::scenario::stack::{FaultVerb, Service};
+use crate::model::scenario::{Dialect, DrillSpec, Verb};
 
 /// The faults of random drills with the hosts of `like`, whatever its `faults` in `[fuzz]` selects.
 pub(crate) fn possible_faults(words: &Dialect, like: Option<&DrillSpec>) -> Vec<FaultVerb> {

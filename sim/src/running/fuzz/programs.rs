@@ -12,9 +12,11 @@ use super::situations::Course;
 use super::stack;
 use super::survey::Survey;
 use super::timed::millis;
-use crate::file::{Table, values};
+use crate::model::file::{Table, values};
 use crate::model::ordering::OrderByKey;
-use crate::scenario::{Dialect, DrillSpec, FuzzOptions, SEEDS_A_BOOT, SHARED_BOOT, Start, shared_boot};
+use crate::model::scenario::{
+    Dialect, DrillSpec, FuzzOptions, SEEDS_A_BOOT, SHARED_BOOT, Start, shared_boot,
+};
 
 /// How often the situation in a mixed drill strikes at most.
 const MIXED_STRIKES_MAX: u32 = 3;

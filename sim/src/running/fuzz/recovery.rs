@@ -8,7 +8,7 @@ use firedrill_world::HostIx;
 use super::draw::{at, fells, may_give_up};
 use super::drill::end_in_time;
 use super::spare::may_lack_quorum;
-use crate::scenario::{Action, Dialect, DrillSpec, Start, Step, Target, Trigger, without_steps};
+use crate::model::scenario::{Action, Dialect, DrillSpec, Start, Step, Target, Trigger, without_steps};
 
 /// Which hosts have to run at the end of a drill.
 pub(crate) struct Recovery {

@@ -11,9 +11,9 @@ use super::settings::{HostSettings, clients};
 use super::situations::{Condition, Course, SITUATIONS, Situation};
 use super::survey::{Phase, Survey};
 use super::timing::EXTENSION_MAX;
-use crate::file::Value;
-use crate::scenario::stack::{Section, Service};
-use crate::scenario::{Dialect, DrillSpec, FuzzOptions, Operation, Purpose, Verb};
+use crate::model::file::Value;
+use crate::model::scenario::stack::{Section, Service};
+use crate::model::scenario::{Dialect, DrillSpec, FuzzOptions, Operation, Purpose, Verb};
 
 /// Without a dependency, a server is under test, and its bugs often need several kinds of fault. Mixed drills then fill a round up to
 /// this length, or to about half of it.

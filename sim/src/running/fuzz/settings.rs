@@ -2,9 +2,9 @@
 
 use firedrill_world::HostIx;
 
-use crate::file::Value;
-use crate::scenario::stack::Section;
-use crate::scenario::{Action, DrillSpec};
+use crate::model::file::Value;
+use crate::model::scenario::stack::Section;
+use crate::model::scenario::{Action, DrillSpec};
 
 /// What `[config]` and `[config_for]` say about one host.
 pub(super) struct HostSettings<'a> {

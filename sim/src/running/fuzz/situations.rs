@@ -4,7 +4,7 @@
 //! row here, and one in docs/reference/stacks.md.
 
 use super::draw::Draw;
-use crate::scenario::{Action, Value};
+use crate::model::scenario::{Action, Value};
 
 /// One kind of trouble, which a drill causes several times.
 pub(super) struct Situation {

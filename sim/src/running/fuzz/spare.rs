@@ -6,7 +6,7 @@ use std::time::Duration;
 use firedrill_world::{HostIx, Seed};
 
 use super::draw::{at, fells, may_give_up, may_lose_quorum};
-use crate::scenario::{Action, Dialect, DrillSpec, Start, Target};
+use crate::model::scenario::{Action, Dialect, DrillSpec, Start, Target};
 
 /// Aims the faults that end a program away from the `spared` hosts. Targets become names, so that the drill is still a file.
 pub(crate) fn spare(drill: &mut DrillSpec, spared: &[HostIx], words: &Dialect) {

@@ -5,8 +5,8 @@ use std::time::Duration;
 use firedrill_world::{HostIx, Seed};
 
 use super::draw::{Draw, Planned, at, fells};
-use crate::scenario::stack::{Offered, Role, Stack};
-use crate::scenario::{
+use crate::model::scenario::stack::{Offered, Role, Stack};
+use crate::model::scenario::{
     ANSWERS, Action, Dialect, DrillSpec, Pattern, Start, Step, Subject, Target, Trigger, Value,
 };
 

@@ -13,7 +13,7 @@ use super::situations::{Course, Replicas};
 use super::survey::Phase;
 use super::timing::Slot;
 use crate::model::ordering::OrderByKey;
-use crate::scenario::{Action, Breakpoint, Operation, Start, Step, StepIx, Target, Trigger, Value};
+use crate::model::scenario::{Action, Breakpoint, Operation, Start, Step, StepIx, Target, Trigger, Value};
 
 const MILLISECOND: Duration = Duration::from_millis(1);
 /// A supervisor restarts a program after a second, and a step that waits for its recovery has to be armed before that.

@@ -12,8 +12,8 @@ use super::draw::{at, calm_ms};
 use super::settings::clients;
 use super::stack::offered;
 use crate::model::ordering::Gather;
-use crate::record::{Call, EventKind, Record};
-use crate::scenario::{Action, Dialect, DrillSpec, Operation, Target};
+use crate::model::record::{Call, EventKind, Record};
+use crate::model::scenario::{Action, Dialect, DrillSpec, Operation, Target};
 
 /// How long the programs are watched after their restart.
 const RECOVERY: Duration = Duration::from_secs(5);

@@ -5,7 +5,7 @@ use firedrill_world::HostIx;
 use super::rota::{Pair, prime_from, turn};
 use super::situations::{SITUATIONS, TestFault};
 use super::timed::acts_on_hosts;
-use crate::scenario::{Dialect, DrillSpec, Verb};
+use crate::model::scenario::{Dialect, DrillSpec, Verb};
 
 /// What decides the pairs of a test.
 pub(crate) struct TestRota<'a> {

@@ -7,7 +7,7 @@ use super::draw::Draw;
 use super::rota::Pair;
 use super::situations::{Course, TestFault};
 use super::timed::{Timed, acts_on_hosts, millis};
-use crate::scenario::{Action, Target, Value};
+use crate::model::scenario::{Action, Target, Value};
 
 /// A test is short, and the retries of its clients are often limited.
 const STRIKES_MAX: u64 = 4;

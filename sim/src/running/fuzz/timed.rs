@@ -7,7 +7,7 @@ use std::time::Duration;
 use firedrill_world::{HostIx, Passage, Seed};
 
 use super::draw::{Draw, Planned, fells, in_order, is_drawn};
-use crate::scenario::{Action, Dialect, DrillSpec, Step, Target, Trigger, Verb};
+use crate::model::scenario::{Action, Dialect, DrillSpec, Step, Target, Trigger, Verb};
 
 /// Fewest and most faults, not counting restarts.
 const FAULTS: (u64, u64) = (1, 4);

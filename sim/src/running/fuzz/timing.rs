@@ -8,7 +8,7 @@ use super::activity::Routine;
 use super::aimed::Aim;
 use super::situations::Length;
 use super::timed::millis;
-use crate::scenario::{Breakpoint, Start, Trigger};
+use crate::model::scenario::{Breakpoint, Start, Trigger};
 
 /// Leases, locks and request timeouts mostly last up to 30 s or up to a minute.
 const LONG_MS: [(u64, u64); 2] = [(35_000, 45_000), (62_000, 70_000)];

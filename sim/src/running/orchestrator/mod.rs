@@ -10,11 +10,11 @@ pub use self::report::{
     ASSERTS, Assertion, BlindSpot, Delay, DelayCause, Ending, Fragment, NodeReport, RAN, Task, Terminated,
     WORK_SAMPLE,
 };
-use crate::clients::{Op, Reply};
-use crate::record::BrokenRule;
-use crate::scenario::DrillSpec;
-use crate::scenario::stack::Role;
-use crate::verdict::{Cause, Strike, Termination};
+use crate::model::clients::{Op, Reply};
+use crate::model::record::BrokenRule;
+use crate::model::scenario::DrillSpec;
+use crate::model::scenario::stack::Role;
+use crate::model::verdict::{Cause, Strike, Termination};
 
 /// The parts of a run, in their order. Only a stack has the first and the last.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -2,10 +2,10 @@
 
 use serde::{Serialize, Serializer};
 
-use crate::record::{Detail, KernelNote};
-use crate::scenario::EventRow;
-use crate::text::Secrets;
-use crate::verdict::{Strike, Termination};
+use crate::model::record::{Detail, KernelNote};
+use crate::model::scenario::EventRow;
+use crate::model::text::Secrets;
+use crate::model::verdict::{Strike, Termination};
 
 /// The event of an assertion that held.
 pub const ASSERTS: EventRow = EventRow {

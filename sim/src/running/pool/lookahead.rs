@@ -12,9 +12,9 @@ use super::batch::{as_task, is_in_batch, thread};
 use super::request::{RunKey, RunRequest};
 use super::server::Stops;
 use super::shared::Pool;
-use crate::drill::{Driver, Unplayed};
-use crate::record::Record;
-use crate::stop::{POLL_EVERY, Stop, now};
+use crate::model::record::Record;
+use crate::running::drill::{Driver, Unplayed};
+use crate::running::stop::{POLL_EVERY, Stop, now};
 
 /// For shorter runs, guessing costs more than it saves.
 const WORTH_GUESSING: Duration = Duration::from_millis(10);

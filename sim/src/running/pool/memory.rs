@@ -3,8 +3,8 @@
 use std::collections::VecDeque;
 
 use super::request::RunKey;
-use crate::drill::Options;
-use crate::record::Record;
+use crate::model::record::Record;
+use crate::running::drill::Options;
 
 const RECORDS_MAX: usize = 64;
 const BYTES_MAX: usize = 64 << 20;
@@ -70,13 +70,17 @@ fn size_of_record(Record { story, history, marks, passages, calls, .. }: &Record
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::pool::RunRequest;
-    use crate::record::{Event, EventKind};
-    use crate::scenario::{Dialect, DrillSpec};
+    use crate::model::record::{Event, EventKind};
+    use crate::model::scenario::{Dialect, DrillSpec};
+    use crate::running::pool::RunRequest;
 
     fn key(seed: u64) -> RunKey {
-        let drill =
-            DrillSpec::parse("nodes.count = 1", "a.toml".as_ref(), &crate::file::read, &Dialect::default());
+        let drill = DrillSpec::parse(
+            "nodes.count = 1",
+            "a.toml".as_ref(),
+            &crate::model::file::read,
+            &Dialect::default(),
+        );
         RunRequest::new(drill.unwrap().with_seed(seed)).key(None)
     }
 

@@ -11,12 +11,12 @@ use serde::{Deserialize, Serialize};
 
 use super::request::{Reuse, RunKey, RunRequest, script_hash, without_spans};
 use super::transfer::{SentOptions, SentRecord};
-use crate::drill::{Options, Unplayed};
-use crate::file::SentReport;
-use crate::record::Record;
+use crate::model::file::SentReport;
+use crate::model::record::Record;
+use crate::model::scenario::{Dialect, DrillSpec, SHARED_BOOT};
+use crate::running::drill::{Options, Unplayed};
 use crate::running::progress;
-use crate::scenario::{Dialect, DrillSpec, SHARED_BOOT};
-use crate::stop::Decided;
+use crate::running::stop::Decided;
 
 /// A run for a worker to play.
 #[derive(Serialize, Deserialize)]

@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use xxhash_rust::xxh3::xxh3_128;
 
-use crate::drill::Options;
-use crate::file::Written;
-use crate::scenario::{Action, DrillSpec, SHARED_BOOT, Step, Value, shared_luck};
-use crate::stop::Decided;
+use crate::model::file::Written;
+use crate::model::scenario::{Action, DrillSpec, SHARED_BOOT, Step, Value, shared_luck};
+use crate::running::drill::Options;
+use crate::running::stop::Decided;
 
 /// One run.
 #[derive(Clone)]

@@ -6,11 +6,11 @@ use std::time::Duration;
 use firedrill_world::Instant;
 
 use super::order::{Order, Response, line};
-use crate::drill::{Driver, Options, Snapshot};
-use crate::record::intern;
+use crate::model::record::intern;
+use crate::model::scenario::{Dialect, DrillSpec};
+use crate::running::drill::{Driver, Options, Snapshot};
 use crate::running::progress;
-use crate::scenario::{Dialect, DrillSpec};
-use crate::stop::Stop;
+use crate::running::stop::Stop;
 
 /// The simulations that one process starts. It then ends, and with it whatever they have leaked, or a program has overwritten.
 const STARTS_MAX: u32 = 8;

@@ -11,10 +11,10 @@ use super::memory::Memory;
 use super::request::{Reuse, RunRequest};
 use super::server::Stops;
 use super::workers::{Workers, play_on};
-use crate::drill::{Driver, Unplayed};
-use crate::record::Record;
-use crate::stop::{Stop, wall_now};
-use crate::system::Apart;
+use crate::model::record::Record;
+use crate::running::drill::{Driver, Unplayed};
+use crate::running::stop::{Stop, wall_now};
+use crate::running::system::Apart;
 
 /// A system with its workers and records. Clones share these, and the workers end with the last clone.
 #[derive(Clone)]

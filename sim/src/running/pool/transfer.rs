@@ -5,14 +5,15 @@ use std::collections::BTreeMap;
 use firedrill_world::{HostIx, Instant, Passage, RequestId, Stats, Trigger, Written};
 use serde::{Deserialize, Serialize};
 
-use crate::clients::{self, History, Op, Reply};
-use crate::drill::{Branch, Change, Firing, Mark, Options};
+use crate::model::clients::{self, History, Op, Reply};
 use crate::model::ordering::Gather;
-use crate::record::basis::Basis;
-use crate::record::{
-    BrokenRule, Call, ClientWork, Event, Expectation, NominalCost, ProcessExit, Record, intern,
+use crate::model::record::basis::Basis;
+use crate::model::record::{
+    BrokenRule, Call, Change, ClientWork, Event, Expectation, Firing, Mark, NominalCost, ProcessExit, Record,
+    intern,
 };
-use crate::scenario::{DrillSpec, StepIx};
+use crate::model::scenario::{DrillSpec, StepIx};
+use crate::running::drill::{Branch, Options};
 
 /// [`Options`] for another process.
 #[derive(Debug, Clone, Copy, Serialize, Deserialize)]

@@ -12,10 +12,10 @@ use firedrill_world::Instant;
 use super::batch::thread;
 use super::order::{Order, Response, line};
 use super::server::{Stops, serve};
-use crate::drill::Driver;
-use crate::scenario::DrillSpec;
-use crate::stop::{POLL_EVERY, SharedFlag, Stop, now};
-use crate::system::Apart;
+use crate::model::scenario::DrillSpec;
+use crate::running::drill::Driver;
+use crate::running::stop::{POLL_EVERY, SharedFlag, Stop, now};
+use crate::running::system::Apart;
 
 /// How long a worker may take to notice a stop, before nobody waits for it any longer.
 const GRACE: Duration = Duration::from_millis(500);

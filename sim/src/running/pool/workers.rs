@@ -10,12 +10,12 @@ use super::order::Order;
 use super::request::{RunKey, RunRequest};
 use super::server::Stops;
 use super::worker::Worker;
-use crate::drill::{Driver, Unplayed};
-use crate::file::{Problem, Problems};
-use crate::record::Record;
-use crate::scenario::NO_PANIC;
-use crate::stop::{POLL_EVERY, Stop};
-use crate::system::Apart;
+use crate::model::file::{Problem, Problems};
+use crate::model::record::Record;
+use crate::model::scenario::NO_PANIC;
+use crate::running::drill::{Driver, Unplayed};
+use crate::running::stop::{POLL_EVERY, Stop};
+use crate::running::system::Apart;
 
 /// Ctrl-C ends a worker at once, and takes a moment to be noticed in this process.
 const INTERRUPT_DELAY: Duration = Duration::from_millis(200);

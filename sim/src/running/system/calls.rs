@@ -1,14 +1,14 @@
 //! The system calls of programs, as far as steps wait for them or a run keeps them.
 //!
-//! Watching changes nothing in a run until a [breakpoint](crate::scenario::Operation) is hit.
+//! Watching changes nothing in a run until a [breakpoint](crate::model::scenario::Operation) is hit.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use firedrill_world::{HostIx, Instant};
 
-use crate::record::Call;
-use crate::scenario::{Breakpoint, Operation, StepIx};
+use crate::model::record::Call;
+use crate::model::scenario::{Breakpoint, Operation, StepIx};
 
 struct Armed {
     step: StepIx,

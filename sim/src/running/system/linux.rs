@@ -6,20 +6,20 @@ use std::time::{Duration, SystemTime};
 use firedrill_world::{FaultId, HostIx, Machine};
 
 use super::calls::CallWatch;
-use crate::file::{Problems, Table};
-use crate::inspect::{Inspector, Look};
-use crate::orchestrator::{NodeReport, Orchestrator};
-use crate::record::EventKind;
-use crate::scenario::stack::Stack;
-use crate::scenario::{Action, DrillSpec};
-use crate::stop::SharedFlag;
+use crate::model::file::{Problems, Table};
+use crate::model::record::EventKind;
+use crate::model::scenario::stack::Stack;
+use crate::model::scenario::{Action, DrillSpec};
+use crate::running::inspect::{Inspector, Look};
+use crate::running::orchestrator::{NodeReport, Orchestrator};
+use crate::running::stop::SharedFlag;
 
 /// The simulated kernel behind nodes of type `N`, whose configuration is `C`.
 pub trait Linux<N: Machine, C> {
     /// Reads the configuration of a host. `stack` is empty unless the file has one.
     fn configure(&self, table: &Table, host: HostIx, stack: &Stack, problems: &mut Problems) -> Option<C>;
 
-    /// Whether a hash of [`files_read`](crate::System::files_read) is the digest of an image that can still be opened.
+    /// Whether a hash of [`files_read`](super::System::files_read) is the digest of an image that can still be opened.
     fn has_image(&self, hash: &str) -> bool;
 
     /// The files and images that the last run on this thread has read, and that were written or replaced after this time.

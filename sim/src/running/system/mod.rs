@@ -18,10 +18,10 @@ use std::time::Duration;
 use firedrill_world::{HostIx, Instant, Machine, Now, Seed, Sim, Source};
 use serde::de::DeserializeOwned;
 
-use crate::clients::Clients;
-use crate::file::Table;
-use crate::scenario::stack::Stack;
-use crate::scenario::{
+use crate::model::clients::Clients;
+use crate::model::file::Table;
+use crate::model::scenario::stack::Stack;
+use crate::model::scenario::{
     ANSWERS, ANSWERS_CLIENTS, Args, BOOTS, Belief, CHECKED, CONVERGES, Capabilities, Dialect, DrillSpec,
     EXITS, EventRow, FactRow, InvariantRow, LINEARIZABLE, MessageRow, STAYS_UP, SettingRow, Severe, Sort,
     SymbolRow, Verb, Vocabulary, WORKLOAD,
@@ -246,7 +246,10 @@ impl<S: System> Words<S> {
             words.dialect.invariants.push(STAYS_UP);
         }
         if S::linux().is_some() {
-            words.dialect.invariants.extend([crate::scenario::WORK_LIMIT, crate::scenario::MEETS_WORK]);
+            words
+                .dialect
+                .invariants
+                .extend([crate::model::scenario::WORK_LIMIT, crate::model::scenario::MEETS_WORK]);
         }
         words.dialect.invariants.push(CHECKED);
         words.dialect.survives = S::survives();
@@ -321,7 +324,7 @@ impl<S: System> Words<S> {
         self
     }
 
-    /// A verb that asks the nodes it names something. Its row acts by [`Act::Own`](crate::scenario::Act::Own).
+    /// A verb that asks the nodes it names something. Its row acts by [`Act::Own`](crate::model::scenario::Act::Own).
     pub fn verb(&mut self, verb: &'static Verb, request: MakesRequest<S>) -> &mut Self {
         self.dialect.verbs.push(verb);
         self.requests.push((verb.name, request));

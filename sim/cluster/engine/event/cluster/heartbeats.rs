@@ -2,7 +2,6 @@
 //!
 //! Its timers run on true time, like tokio's on turmoil.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use firedrill_core::io::Outbox;
@@ -10,44 +9,13 @@ use firedrill_core::netting::machine::Call;
 use firedrill_core::netting::takeover::{Heartbeat, Input, Output, Surroundings, Takeover};
 use firedrill_world::{Flow, HostIx, HostState, Instant, Service as _};
 
-use super::{ClusterMachine, EventEngine};
+use super::EventEngine;
+use crate::engine::event::heartbeat_tasks::{Process, Task};
+use crate::engine::event::machine::ClusterMachine;
 use crate::engine::{Engine as _, Watch, clocks};
 
 /// How often an input is offered again to a paused host.
 const PAUSE_POLL: Duration = Duration::from_millis(50);
-
-#[derive(Debug, Default)]
-pub(super) struct Heartbeats {
-    is_enabled: bool,
-    /// The latest boot of each host that has take-over.
-    machines: BTreeMap<HostIx, (u64, Takeover)>,
-    queue: BTreeMap<(Instant, u64), (Process, Task)>,
-    /// Numbers both boots and tasks.
-    last_number: u64,
-}
-
-#[derive(Debug, Clone, Copy)]
-struct Process {
-    host: HostIx,
-    boot: u64,
-}
-
-#[derive(Debug)]
-enum Task {
-    AtNode(Input),
-    AtStore(u64, Heartbeat),
-}
-
-impl Heartbeats {
-    pub(super) fn next_due(&self) -> Option<Instant> {
-        self.queue.first_key_value().map(|((at, _), _)| *at)
-    }
-
-    fn schedule(&mut self, at: Instant, process: Process, task: Task) {
-        self.last_number += 1;
-        self.queue.insert((at, self.last_number), (process, task));
-    }
-}
 
 #[expect(private_bounds, reason = "the wire modes are a closed set")]
 impl<M: ClusterMachine> EventEngine<M> {

@@ -7,11 +7,11 @@ use std::rc::Rc;
 
 use super::super::shell::quoted;
 use super::compose_roles::{Role, guess};
-use crate::backend::{Starter, Template};
-use crate::exit::Exit;
-use crate::file::bare;
-use crate::scenario::compose::{Choices, Obstacle, Project, Translation, translate};
-use crate::terminal::style::{BAD, paint};
+use crate::adapters::interface::{Starter, Template};
+use crate::model::exit::Exit;
+use crate::model::file::bare;
+use crate::model::scenario::compose::{Choices, Obstacle, Project, Translation, translate};
+use crate::output::terminal::style::{BAD, paint};
 
 pub(super) const DRILL: &str = "stack.toml";
 

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
 
-use crate::scenario::compose::{Project, Purpose, Translation};
+use crate::model::scenario::compose::{Project, Purpose, Translation};
 
 /// Words in the name or the command of a service that runs once.
 const ONE_SHOT_WORDS: &str = "alembic bootstrap chmod chown collectstatic configurator createbucket createbuckets fixtures flyway init \

@@ -1,6 +1,6 @@
 //! `init --driver`: a stack, and a driver with a case for each operation of its workload.
 
-use crate::backend::{Starter, Template};
+use crate::adapters::interface::{Starter, Template};
 
 /// An operation, its fields, and what the driver returns for it.
 type Case = (&'static str, &'static str, &'static str);

@@ -1,7 +1,7 @@
 //! The workflow for GitHub Actions. Every back end has the same steps, and only their commands differ.
 
 use super::source::Git;
-use crate::backend::Template;
+use crate::adapters::interface::Template;
 
 /// What a workflow drills.
 #[derive(Debug, Clone, Copy)]

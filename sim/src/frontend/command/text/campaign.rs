@@ -6,19 +6,17 @@ use std::time::Duration;
 
 use super::page::publish_with;
 use super::verdict::HOW_TO_WAIVE;
-use crate::campaign::{Failed, Found, Gap, Report};
-use crate::command::called::{is_test, name};
-use crate::command::cases::{CampaignResult, first_and_more, noun, reached};
-use crate::command::json;
-use crate::command::shell::quoted;
-use crate::record::Conclusion;
-use crate::results::Format;
-use crate::say;
-use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, count, paint, plural, span};
-use crate::terminal::{
-    self,
-    wrap::{INDENT, hanging, labelled, width},
-};
+use crate::analysis::campaign::{Failed, Found, Gap, Report};
+use crate::frontend::command::called::{is_test, name};
+use crate::frontend::command::cases::{CampaignResult, first_and_more, noun, reached};
+use crate::frontend::command::json;
+use crate::frontend::command::shell::quoted;
+use crate::model::record::Conclusion;
+use crate::model::text::say::{self, count, span};
+use crate::output::results::Format;
+use crate::output::terminal;
+use crate::output::terminal::style::{BAD, FAINT, GOOD, STRONG, paint, plural};
+use crate::output::terminal::wrap::{INDENT, hanging, labelled, width};
 
 /// Writes a campaign in any format.
 pub(in crate::frontend::command) fn tell(
@@ -64,7 +62,7 @@ impl Display for Page<'_> {
                 &format!(
                     "the drill has {}, which take {} runs; played are {}",
                     plural_count(points, "crash point"),
-                    points.saturating_mul(crate::fuzz::CrashPoints::RUNS_PER_POINT),
+                    points.saturating_mul(crate::running::fuzz::CrashPoints::RUNS_PER_POINT),
                     seeds(report)
                 ),
             )?,

@@ -4,9 +4,9 @@ use std::fmt;
 
 use miette::{Diagnostic, LabeledSpan, MietteDiagnostic, NamedSource, Severity, SourceCode};
 
-use crate::file::SourceFile;
-use crate::record::Expectation;
-use crate::terminal::diagnostic;
+use crate::model::file::SourceFile;
+use crate::model::record::Expectation;
+use crate::output::terminal::diagnostic;
 
 /// Writes a failed expectation as a diagnostic with its line of the file; as a plain line if it has none.
 pub(super) fn write(

@@ -2,10 +2,10 @@
 
 use std::cmp::Reverse;
 
-use crate::cost::{Cost, Costs, Program};
 use crate::model::ordering::OrderByKey;
-use crate::say::counted;
-use crate::text::inert;
+use crate::model::text::inert;
+use crate::model::text::say::counted;
+use crate::running::cost::{Cost, Costs, Program};
 
 const ROWS_MAX: usize = 15;
 

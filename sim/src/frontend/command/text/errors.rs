@@ -3,16 +3,18 @@
 use std::fmt::Display;
 use std::path::Path;
 
-use crate::backend::Halt;
-use crate::command::called::{divergence_advice, unseeded};
-use crate::command::played::Played;
-use crate::exit::Exit;
-use crate::file::Report;
-use crate::outcome::Failure;
-use crate::record::Conclusion;
-use crate::replay::Difference;
-use crate::terminal::style::{BAD, moment, paint};
-use crate::terminal::{self, wrap::hanging};
+use crate::analysis::backend::Halt;
+use crate::analysis::replay::Difference;
+use crate::frontend::command::called::{divergence_advice, unseeded};
+use crate::frontend::command::played::Played;
+use crate::model::exit::Exit;
+use crate::model::file::Report;
+use crate::model::outcome::Failure;
+use crate::model::record::Conclusion;
+use crate::model::text::say::moment;
+use crate::output::terminal;
+use crate::output::terminal::style::{BAD, paint};
+use crate::output::terminal::wrap::hanging;
 
 /// An error that ends a command. On a terminal it is wrapped between words; elsewhere it is one line, so that it can
 /// be searched.
@@ -74,7 +76,7 @@ pub(in crate::frontend::command) fn void(played: &Played) -> Option<String> {
 
 /// Two runs of this seed differ, so nothing else is worth doing.
 pub(in crate::frontend::command) fn parted(
-    outcome: &crate::backend::Outcome,
+    outcome: &crate::analysis::backend::Outcome,
     difference: &Difference,
 ) -> Halt {
     let seed = outcome.record.seed;

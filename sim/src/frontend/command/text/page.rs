@@ -6,14 +6,14 @@ use std::io::{self, Write};
 use std::time::Duration;
 
 use super::verdict;
-use crate::command::played::Played;
-use crate::record::basis::Tally;
-use crate::record::{Conclusion, EventKind};
-use crate::results::{self, Format, Results};
-use crate::say;
-use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, count, paint, plural, span};
-use crate::terminal::timeline::{self, Fold};
-use crate::terminal::wrap::{hanging, labelled, padded};
+use crate::frontend::command::played::Played;
+use crate::model::record::basis::Tally;
+use crate::model::record::{Conclusion, EventKind};
+use crate::model::text::say::{self, count, span};
+use crate::output::results::{self, Format, Results};
+use crate::output::terminal::style::{BAD, FAINT, GOOD, STRONG, paint, plural};
+use crate::output::terminal::timeline::{self, Fold};
+use crate::output::terminal::wrap::{hanging, labelled, padded};
 
 /// Writes results in the formats that need all of them, and the summary of a job if the environment asks for one.
 pub(in crate::frontend::command) fn publish(
@@ -33,7 +33,7 @@ pub(super) fn publish_with(
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> io::Result<()> {
-    crate::command::warnings::show_if_hidden(results);
+    crate::frontend::command::warnings::show_if_hidden(results);
     results::write(format, results, out)?;
     results::append_summary_with(results, overview)
         .or_else(|why| writeln!(err, "{}: {why}", paint(BAD, "warning")))
@@ -253,7 +253,9 @@ impl Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut facts = self.basis.facts((self.passed + self.failed) as u64);
         facts.extend(self.systems.iter().map(|system| ("system", (*system).to_owned())));
-        facts.iter().try_for_each(|(label, value)| labelled(f, label, value, crate::terminal::cells()))?;
+        facts
+            .iter()
+            .try_for_each(|(label, value)| labelled(f, label, value, crate::output::terminal::cells()))?;
         let mut parts = vec![format!("{} passed", self.passed)];
         let rest = [
             (self.failed, "failed"),

@@ -7,17 +7,18 @@ use std::path::PathBuf;
 
 use serde::Serialize;
 
-use crate::artifact::Artifact;
-use crate::backend::Outcome;
-use crate::command::called::divergence_advice;
-use crate::exit::Exit;
-use crate::outcome::{Applied, Failure};
-use crate::record::basis::SKIPPED;
-use crate::replay::{Comparison, Difference, EventDifference, FaultDifference};
-use crate::scenario::CHECKED;
-use crate::scenario::stack::Stack;
-use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, count, moment, paint};
-use crate::terminal::wrap::{hanging, labelled};
+use crate::analysis::artifact::Artifact;
+use crate::analysis::backend::Outcome;
+use crate::analysis::replay::{Comparison, Difference, EventDifference, FaultDifference};
+use crate::frontend::command::called::divergence_advice;
+use crate::model::exit::Exit;
+use crate::model::outcome::{Applied, Failure};
+use crate::model::record::basis::SKIPPED;
+use crate::model::scenario::CHECKED;
+use crate::model::scenario::stack::Stack;
+use crate::model::text::say::{count, moment};
+use crate::output::terminal::style::{BAD, FAINT, GOOD, STRONG, paint};
+use crate::output::terminal::wrap::{hanging, labelled};
 
 /// The version that replays.
 const VERSION: &str = env!("CARGO_PKG_VERSION");
@@ -276,7 +277,7 @@ fn changed_files(page: &mut Lines<'_, '_>, replayed: &Replayed) -> fmt::Result {
             "images",
             &format!(
                 "{} as recorded; to try the current ones, run the scenario file",
-                crate::text::inert::line(&images)
+                crate::model::text::inert::line(&images)
             ),
         )?;
     }
@@ -285,7 +286,7 @@ fn changed_files(page: &mut Lines<'_, '_>, replayed: &Replayed) -> fmt::Result {
     files
         .iter()
         .take(NAMED_MAX)
-        .try_for_each(|file| page.line("differs", &crate::text::inert::line(file)))?;
+        .try_for_each(|file| page.line("differs", &crate::model::text::inert::line(file)))?;
     match files.len().saturating_sub(NAMED_MAX) {
         0 => Ok(()),
         more => page.line("", &format!("and {more} more files: --format json lists them")),

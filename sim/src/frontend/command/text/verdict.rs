@@ -4,15 +4,15 @@ use std::fmt;
 use std::time::Duration;
 
 use super::{caret, replay};
-use crate::backend::Outcome;
-use crate::command::called::{divergence_advice, is_test};
-use crate::command::played::Played;
-use crate::record::basis::Skipped;
-use crate::record::{BrokenRule, Conclusion, Record};
-use crate::say;
-use crate::scenario::stack::SETUP;
-use crate::terminal::style::{BAD, FAINT, GOOD, STRONG, bytes, count, moment, paint, plural, ratio, span};
-use crate::terminal::wrap::{INDENT, hanging, labelled};
+use crate::analysis::backend::Outcome;
+use crate::frontend::command::called::{divergence_advice, is_test};
+use crate::frontend::command::played::Played;
+use crate::model::record::basis::Skipped;
+use crate::model::record::{BrokenRule, Conclusion, Record};
+use crate::model::scenario::stack::SETUP;
+use crate::model::text::say::{self, count, moment, span};
+use crate::output::terminal::style::{BAD, FAINT, GOOD, STRONG, bytes, paint, plural, ratio};
+use crate::output::terminal::wrap::{INDENT, hanging, labelled};
 
 /// Width of the bar that compares convergence with its bound.
 const BAR_CELLS: u64 = 24;

@@ -7,14 +7,13 @@ use std::path::Path;
 use serde::Deserialize;
 
 use super::model::{Model, WORKLOADS};
-use crate::drill::{Driver as _, Options};
-use crate::record::Record;
-use crate::scenario::DrillSpec;
-use crate::stop::Stop;
-use crate::{
-    Boot, Clients, Duration, Effects, Input, Instant, Machine, Now, Op, Reply, RequestId, System, Words,
-    Workload, WriteId, Written,
-};
+use crate::model::clients::{Clients, Op, Reply};
+use crate::model::record::Record;
+use crate::model::scenario::{DrillSpec, Workload};
+use crate::running::drill::{Driver as _, Options};
+use crate::running::stop::Stop;
+use crate::running::system::{Boot, System, Words};
+use firedrill_world::{Duration, Effects, Input, Instant, Machine, Now, RequestId, WriteId, Written};
 
 thread_local! {
     /// `System::clients` takes no argument, and a type for each workload would compile the simulator eight times.
@@ -139,7 +138,7 @@ fn a_correct_server_passes_every_workload_under_faults() {
         let is_eventual = seed % 2 == 1 && !matches!(workload, Workload::CasRegister | Workload::Lock);
         let record = drill(workload, Defect::None, &format!("eventual = {is_eventual}"), seed);
         let Record { basis, history, .. } = record.clone();
-        let outcome = crate::drill::Outcome::from(record);
+        let outcome = crate::frontend::library::Outcome::from(record);
         assert!(outcome.failure().is_none(), "{workload:?}, seed {seed}: {:?}", outcome.violation);
         for check in [
             "read_back",

@@ -9,7 +9,8 @@ use std::path::PathBuf;
 
 use super::at;
 use super::workloads::entry;
-use crate::clients::{Entry, HistoryError, Op, Reply, Workload, judge};
+use crate::model::clients::{Entry, HistoryError, Op, Reply, judge};
+use crate::model::scenario::Workload;
 
 fn parse(log: &str) -> Vec<Entry> {
     let (mut history, mut open) = (Vec::new(), BTreeMap::new());

@@ -4,7 +4,8 @@ use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::workloads::entry;
-use crate::clients::{self, History, Op, Reply, TxnStep, Workload, parse_reply, request_line};
+use crate::model::clients::{self, History, Op, Reply, TxnStep, parse_reply, request_line};
+use crate::model::scenario::Workload;
 
 /// Operations, each with the value of a driver's reply.
 fn samples() -> Vec<(Workload, Op, &'static str)> {

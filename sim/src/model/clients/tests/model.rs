@@ -2,7 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::clients::{BANK_ACCOUNTS, BANK_OPENING_BALANCE, Op, Reply, TxnStep, Workload};
+use crate::model::clients::{BANK_ACCOUNTS, BANK_OPENING_BALANCE, Op, Reply, TxnStep};
+use crate::model::scenario::Workload;
 
 pub(super) const WORKLOADS: [Workload; 8] = [
     Workload::Register,

@@ -4,12 +4,11 @@ use firedrill_world::{HostIx, Rng, Seed};
 
 use super::at;
 use super::model::{Model, WORKLOADS};
-use crate::clients::judge::cas_registers;
-use crate::clients::{
-    BANK_OPENING_BALANCE, Entry, Generator, HistoryError, Op, Phase, Reply, TxnStep, Workload, judge,
-    judge_eventual,
+use crate::model::clients::judge::cas_registers;
+use crate::model::clients::{
+    BANK_OPENING_BALANCE, Entry, Generator, HistoryError, Op, Phase, Reply, TxnStep, judge, judge_eventual,
 };
-use crate::scenario::ClientLoad;
+use crate::model::scenario::{ClientLoad, Workload};
 
 pub(super) fn entry(op: Op, asked: u64, ended: u64, reply: Reply) -> Entry {
     let reply = (reply != Reply::Unknown).then_some((at(ended), reply));

@@ -21,10 +21,10 @@ pub use self::model::{Composed, Condition, VolumeCopy};
 pub(crate) use self::project::Project;
 pub use self::volumes::canonical_source;
 pub(super) use self::volumes::{mount_warnings, refuse_unshared};
-use crate::file::{
+use crate::model::file::{
     Entry, Fields, Key, Kind, Node, Problems, Span, Table, Value, key, need, suggestion, texts,
 };
-use crate::text::Secrets;
+use crate::model::text::Secrets;
 
 pub(super) const KEYS: &[Key] = &[
     need("file", Kind::TEXT, "A Compose file, or the saved output of `docker compose config --format json`."),

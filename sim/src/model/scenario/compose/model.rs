@@ -6,8 +6,8 @@ use serde_json::{Map, Value as Json};
 
 use super::project::Project;
 use super::volumes::SharedEntry;
-use crate::file::{Entry, Table, Value};
-use crate::text::Secrets;
+use crate::model::file::{Entry, Table, Value};
+use crate::model::text::Secrets;
 
 /// What a drill says about its Compose file.
 #[derive(Default)]

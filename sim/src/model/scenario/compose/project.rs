@@ -9,7 +9,7 @@ use std::rc::Rc;
 
 use serde_json::Value as Json;
 
-use crate::file::refusal;
+use crate::model::file::refusal;
 
 /// The ways to call Compose. None of them needs a running engine.
 const COMMANDS: [&[&str]; 2] = [&["docker", "compose"], &["docker-compose"]];

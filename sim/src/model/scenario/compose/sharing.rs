@@ -12,7 +12,7 @@ use super::images::Purpose;
 use super::model::{Choices, Condition, Translation, VolumeCopy};
 use super::project::{Project, items, text};
 use super::volumes::{Mount, Source, mounts};
-use crate::file::Value;
+use crate::model::file::Value;
 use crate::model::ordering::OrderByKey;
 
 /// A service that mounts a volume.

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use serde_json::Value as Json;
 
 use super::project::{Project, fields, items, text};
-use crate::file::{Entry, Problems, Span, Table, Value};
+use crate::model::file::{Entry, Problems, Span, Table, Value};
 
 /// Every container has these anyway.
 const USUAL_DEVICES: [&str; 4] = ["/dev/null", "/dev/random", "/dev/urandom", "/dev/shm"];

@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use crate::file::{Kind, Problems, Span, Table, Value, suggestion, text};
+use crate::model::file::{Kind, Problems, Span, Table, Value, suggestion, text};
 
 const READY_MADE: [(&str, &str); 7] = [
     ("etcd", include_str!("defaults/etcd.toml")),
@@ -66,7 +66,7 @@ fn ready_made(keys: &Table, problems: &mut Problems) -> Option<(&'static str, Sp
 /// Messages about a default point to the key that has asked for it.
 fn lay_under(keys: &mut Table, defaults: &str, span: Span) {
     let defaults = toml::from_str(defaults).expect("a test reads all of them");
-    if let Value::Table(mut merged) = crate::scenario::compose::node(&defaults, span).value {
+    if let Value::Table(mut merged) = crate::model::scenario::compose::node(&defaults, span).value {
         merged.merge(std::mem::take(keys));
         *keys = merged;
     }

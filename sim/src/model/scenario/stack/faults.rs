@@ -1,6 +1,6 @@
 //! `faults`: what random drills may do to a part of a stack.
 
-use crate::file::{Entry, Kind, Problems, suggestion, texts};
+use crate::model::file::{Entry, Kind, Problems, suggestion, texts};
 
 /// The kinds of fault, each with its verbs.
 const KINDS: [(&str, &str); 6] = [

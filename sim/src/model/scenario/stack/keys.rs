@@ -4,8 +4,8 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use super::Section;
-use crate::file::{Form, Key, Kind, key, need};
-use crate::scenario::TOP;
+use crate::model::file::{Form, Key, Kind, key, need};
+use crate::model::scenario::TOP;
 
 pub(crate) const WORKLOADS: [&str; 8] =
     ["register", "cas-register", "set", "log", "queue", "bank", "lock", "list-append"];
@@ -139,7 +139,7 @@ pub(crate) const STACK_TOP: &[Key] = &[
     ),
     key(
         "compose",
-        Kind::table(crate::scenario::compose::KEYS),
+        Kind::table(crate::model::scenario::compose::KEYS),
         "The services of a Compose file. [service.NAME] overrides their keys.",
     ),
     key(

@@ -24,8 +24,8 @@ pub(crate) use self::read::{read, sections};
 pub(super) use self::write::{source, write_sections};
 pub use super::compose::{Composed, Condition, VolumeCopy, canonical_source};
 use super::words::InvariantRow;
-use crate::file::{Entry, Node, Span, Table, Value};
-use crate::scenario::workload::Workload;
+use super::workload::Workload;
+use crate::model::file::{Entry, Node, Span, Table, Value};
 
 /// Begins a target that means one replica of a service: `any web`.
 pub(crate) const ANY_OF: &str = "any ";

@@ -6,8 +6,8 @@ use firedrill_world::HostIx;
 
 use super::keys::{START_WITHIN, WAIT_FOR_SETUP};
 use super::{Faults, Section, Service, Stack};
-use crate::file::{Entry, Problems, Table, Value};
-use crate::scenario::Host;
+use crate::model::file::{Entry, Problems, Table, Value};
+use crate::model::scenario::Host;
 
 /// The name by which steps, checks and clients refer to all hosts of `[nodes]`.
 pub(super) const SERVICE_NAME: &str = "nodes";

@@ -8,9 +8,11 @@ use firedrill_world::HostIx;
 use super::keys::{self, CHECK, COMMAND, FAULTS, ROLE, STACK_TOP, START_WITHIN, WAIT_FOR_SETUP};
 use super::nodes::{SERVICE_NAME, Surroundings, refuse_misplaced_setup};
 use super::{ANY_OF, Check, Driver, Faults, Offered, Role, RoleProbe, Section, Service, Stack};
-use crate::file::{Entry, Fields, Kind, Problems, Span, Table, Value, entry_table, id, suggestion, texts};
+use crate::model::file::{
+    Entry, Fields, Kind, Problems, Span, Table, Value, entry_table, id, suggestion, texts,
+};
 use crate::model::ordering::OrderByKey;
-use crate::scenario::{HOSTS_MAX, SYMBOLS, Target, compose};
+use crate::model::scenario::{HOSTS_MAX, SYMBOLS, Target, compose};
 
 const CHECK_EVERY: Duration = Duration::from_secs(1);
 

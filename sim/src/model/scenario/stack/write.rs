@@ -1,6 +1,6 @@
 //! A stack in a file that is written: as a copy, or by the name of its own file.
 
-use crate::file::{OF_A_DRILL, Page, SourceFile, Table, Value, Written, bare};
+use crate::model::file::{OF_A_DRILL, Page, SourceFile, Table, Value, Written, bare};
 
 pub(in crate::model::scenario) fn write_sections(sections: &Table, page: &mut Page) {
     let mut write = |header: String, keys: &Value| {

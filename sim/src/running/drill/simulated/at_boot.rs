@@ -4,9 +4,9 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use firedrill_world::{FaultId, HostIx};
 
-use crate::drill::standing::Token;
-use crate::scenario::Action;
-use crate::system::System;
+use crate::model::scenario::Action;
+use crate::running::drill::standing::Token;
+use crate::running::system::System;
 
 pub(super) struct Inside {
     pub(super) token: Token,

@@ -6,16 +6,16 @@ use std::sync::PoisonError;
 use firedrill_world::{HostIx, HostState};
 
 use super::Simulated;
-use crate::clients::Entry;
-use crate::orchestrator::NodeReport;
-use crate::record::{BrokenRule, NoteKind};
-use crate::scenario::stack::Section;
-use crate::scenario::{
+use crate::model::clients::Entry;
+use crate::model::record::{BrokenRule, NoteKind};
+use crate::model::scenario::stack::Section;
+use crate::model::scenario::{
     ANSWERS_CLIENTS, CONVERGES, Claim, ClientLoad, DrillSpec, Fact, LINEARIZABLE, NO_PANIC, STAYS_UP,
     TIME_GOES_ON, Window, shared_boot,
 };
-use crate::system::{Note, Role, System, When};
-use crate::verdict::Cause;
+use crate::model::verdict::Cause;
+use crate::running::orchestrator::NodeReport;
+use crate::running::system::{Note, Role, System, When};
 
 /// The name of the check that clients read every key once more.
 pub(super) const READ_BACK: &str = "read_back";
@@ -66,7 +66,7 @@ impl<S: System> Simulated<'_, S> {
                     self.awaited.remove(host);
                 }
                 Some(Note::Refused(call)) => {
-                    let call = crate::text::inert::line(&call);
+                    let call = crate::model::text::inert::line(&call);
                     if !self.basis.refused_calls.contains(&call) {
                         self.basis.refused_calls.push(call);
                     }

@@ -6,15 +6,15 @@ use firedrill_world::{HostIx, HostState, Instant};
 
 use super::basis::READ_BACK;
 use super::{Simulated, Turn};
-use crate::clients::{self, Anomaly, Entry, HistoryError, Op, Reply, Workload};
-use crate::drill::agenda::Agenda;
-use crate::drill::levers::Levers;
-use crate::drill::traffic::Traffic;
-use crate::record::{BrokenRule, EventKind};
-use crate::say::time;
-use crate::scenario::{ANSWERS_CLIENTS, Action, CONVERGES};
-use crate::system::System;
-use crate::verdict::Cause;
+use crate::model::clients::{self, Anomaly, Entry, HistoryError, Op, Reply};
+use crate::model::record::{BrokenRule, EventKind};
+use crate::model::scenario::{ANSWERS_CLIENTS, Action, CONVERGES, Workload};
+use crate::model::text::say::time;
+use crate::model::verdict::Cause;
+use crate::running::drill::agenda::Agenda;
+use crate::running::drill::levers::Levers;
+use crate::running::drill::traffic::Traffic;
+use crate::running::system::System;
 
 /// Why the final reads are not over although nodes serve them. A correct system may need longer than the drill gives it.
 fn unfinished(traffic: &Traffic) -> Option<&'static str> {

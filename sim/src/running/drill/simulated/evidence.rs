@@ -1,20 +1,20 @@
-//! Hands the evidence of a run to the [verdict](crate::verdict) as it comes, and acts on each ruling.
+//! Hands the evidence of a run to the [verdict](crate::model::verdict) as it comes, and acts on each ruling.
 
 use std::time::Duration;
 
 use firedrill_world::HostIx;
 
 use super::Simulated;
-use crate::drill::levers::Levers as _;
-use crate::orchestrator::Observation;
-use crate::record::{BrokenRule, ProcessExit, identity};
-use crate::scenario::STAYS_UP;
-use crate::scenario::stack::{ASSERTION, CHECK, COMMAND};
-use crate::system::System;
-use crate::text::inert;
-use crate::verdict::{
+use crate::model::record::{BrokenRule, ProcessExit, identity};
+use crate::model::scenario::STAYS_UP;
+use crate::model::scenario::stack::{ASSERTION, CHECK, COMMAND};
+use crate::model::text::inert;
+use crate::model::verdict::{
     Breach, Cause, Contact, Evidence, Process, Ruling, Status, Strike, Termination, Verdict, judge,
 };
+use crate::running::drill::levers::Levers as _;
+use crate::running::orchestrator::Observation;
+use crate::running::system::System;
 
 impl<S: System> Simulated<'_, S> {
     /// Something broke: the run is over. Of several violations at once, the first one counts that is not a known defect.

@@ -6,9 +6,9 @@ use std::sync::{Arc, PoisonError};
 use firedrill_world::{Fault, HostIx, HostState};
 
 use super::{Simulated, Turn};
-use crate::drill::agenda::Agenda;
-use crate::drill::levers::{Levers, Trace};
-use crate::system::System;
+use crate::running::drill::agenda::Agenda;
+use crate::running::drill::levers::{Levers, Trace};
+use crate::running::system::System;
 
 /// The second byte of an address counts the failovers of its host. The two highest values belong to load balancers and clients.
 const GENERATIONS: u8 = 250;

@@ -1,13 +1,13 @@
-//! Hands a run that is held to its [inspector](crate::inspect).
+//! Hands a run that is held to its [inspector](crate::running::inspect).
 
 use std::io::Write;
 
 use super::Simulated;
-use crate::drill::levers::Levers;
-use crate::inspect::{Evidence, Held, Moment};
-use crate::say::seconds;
-use crate::scenario::StepIx;
-use crate::system::System;
+use crate::model::scenario::StepIx;
+use crate::model::text::say::seconds;
+use crate::running::drill::levers::Levers;
+use crate::running::inspect::{Evidence, Held, Moment};
+use crate::running::system::System;
 
 impl<S: System> Simulated<'_, S> {
     /// After the set-up, whose times are not those of the drill.
@@ -33,8 +33,8 @@ impl<S: System> Simulated<'_, S> {
         }
         let Some(inspector) = self.hold.inspector.take() else { return Ok(Evidence::default()) };
         let Self { scenario, sim, events, stop, .. } = self;
-        crate::record::mask_events(&mut events.story, scenario.secrets());
-        let story = &crate::record::entries(&events.story);
+        crate::model::record::mask_events(&mut events.story, scenario.secrets());
+        let story = &crate::model::record::entries(&events.story);
         let mut evidence = inspector.inspect(Held { scenario, sim, story, stop, out, err })?;
         evidence.mask(scenario.secrets());
         Ok(Evidence { at_us, digest, ..evidence })

@@ -1,12 +1,11 @@
 //! Faults that live inside nodes. They outlast a boot, and those that find a host down wait for its next one.
 
 use super::Simulated;
-use super::at_boot::Inside;
-use super::at_boot::inject_fault;
-use crate::drill::levers::{Levers, Trace};
-use crate::drill::standing::Token;
-use crate::scenario::Action;
-use crate::system::System;
+use super::at_boot::{Inside, inject_fault};
+use crate::model::scenario::Action;
+use crate::running::drill::levers::{Levers, Trace};
+use crate::running::drill::standing::Token;
+use crate::running::system::System;
 
 impl<S: System> Simulated<'_, S> {
     pub(super) fn begin_inside(&mut self, action: &Action, token: Token) -> Vec<Trace> {

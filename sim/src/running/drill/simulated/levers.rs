@@ -3,15 +3,15 @@
 use firedrill_world::{Fault, FaultId, HostIx, HostState, Instant, Rng};
 
 use super::{Simulated, Turn};
-use crate::drill::agenda::Agenda;
-use crate::drill::events::Events;
-use crate::drill::levers::{Levers, Run, Trace};
-use crate::drill::nodes::Nodes;
-use crate::drill::standing::Token;
-use crate::drill::targets::Hosts;
-use crate::record::EventKind;
-use crate::scenario::{Action, Breakpoint, Fact, Pattern, StepIx};
-use crate::system::System;
+use crate::model::record::EventKind;
+use crate::model::scenario::{Action, Breakpoint, Fact, Pattern, StepIx};
+use crate::running::drill::agenda::Agenda;
+use crate::running::drill::events::Events;
+use crate::running::drill::levers::{Levers, Run, Trace};
+use crate::running::drill::nodes::Nodes;
+use crate::running::drill::standing::Token;
+use crate::running::drill::targets::Hosts;
+use crate::running::system::System;
 
 impl<S: System> Levers for Simulated<'_, S> {
     type Event = Pattern;
@@ -119,7 +119,7 @@ impl<S: System> Levers for Simulated<'_, S> {
         self.settings.lay_over(&action.args);
         self.roles.clear();
         self.await_stopping(step);
-        if crate::scenario::stack::Faults::is_fault(action.verb.name) {
+        if crate::model::scenario::stack::Faults::is_fault(action.verb.name) {
             self.first_fault = self.first_fault.or(Some(self.now()));
         }
         self.events.fired(self.now(), step, action, text);

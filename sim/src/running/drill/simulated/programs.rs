@@ -8,17 +8,17 @@ use firedrill_world::{Fault, HostIx, HostState, Instant};
 use super::Simulated;
 use super::restarts::Lives;
 use super::work::Work;
-use crate::drill::levers::Levers as _;
-use crate::orchestrator::{BlindSpot, NodeReport};
-use crate::record::basis::Basis;
-use crate::record::{BrokenRule, KernelNote, NoteKind};
-use crate::say::line_has;
-use crate::scenario::{
+use crate::model::record::basis::Basis;
+use crate::model::record::{BrokenRule, KernelNote, NoteKind};
+use crate::model::scenario::{
     Breakpoint, CHECKED, DrillSpec, Fact, LOG, Moment, Operation, STAYS_UP, Start, Subject, Trigger,
     WORK_LIMIT,
 };
-use crate::system::System;
-use crate::text::inert;
+use crate::model::text::inert;
+use crate::model::text::say::line_has;
+use crate::running::drill::levers::Levers as _;
+use crate::running::orchestrator::{BlindSpot, NodeReport};
+use crate::running::system::System;
 
 /// What is tracked for one host.
 #[derive(Debug, Clone, Default)]

@@ -1,14 +1,14 @@
 //! Gathers the record of a run that is over.
 
-use crate::record::{NominalCost, Record};
-use crate::scenario::Trigger;
+use crate::model::record::{NominalCost, Record};
+use crate::model::scenario::Trigger;
 use firedrill_world::{Instant, micros};
 
 use super::Simulated;
-use crate::drill::conductor::Conductor;
-use crate::drill::options::Phases;
-use crate::drill::traffic::Traffic;
-use crate::system::System;
+use crate::running::drill::conductor::Conductor;
+use crate::running::drill::options::Phases;
+use crate::running::drill::traffic::Traffic;
+use crate::running::system::System;
 
 /// What came of a run.
 pub(in crate::running::drill) fn record<S: System>(

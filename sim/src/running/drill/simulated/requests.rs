@@ -6,11 +6,11 @@ use std::time::Duration;
 use firedrill_world::{HostIx, Instant};
 
 use super::Simulated;
-use crate::drill::levers::Levers;
-use crate::record::{ClientWork, Firing};
-use crate::scenario::Target;
-use crate::scenario::stack::{FaultVerb, Faults};
-use crate::system::System;
+use crate::model::record::{ClientWork, Firing};
+use crate::model::scenario::Target;
+use crate::model::scenario::stack::{FaultVerb, Faults};
+use crate::running::drill::levers::Levers;
+use crate::running::system::System;
 
 /// When client programs used the network, in order.
 #[derive(Debug, Default)]

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use firedrill_world::{HostIx, Instant};
 
-use crate::record::BrokenRule;
-use crate::scenario::STAYS_UP;
+use crate::model::record::BrokenRule;
+use crate::model::scenario::STAYS_UP;
 
 /// This many failing exits in a row, with no fault among them, are a crash loop.
 const EXITS_IN_A_LOOP: u32 = 3;

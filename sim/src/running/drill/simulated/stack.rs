@@ -1,4 +1,4 @@
-//! The [orchestrator](crate::orchestrator) in a run.
+//! The [orchestrator](crate::running::orchestrator) in a run.
 //!
 //! The set-up of a stack takes simulated time, and none of the drill's: all that it leaves in an outcome stands at moment zero.
 
@@ -7,15 +7,14 @@ use std::time::Duration;
 use firedrill_world::{HostIx, Instant};
 
 use super::Simulated;
-use crate::drill::expect::Expectations;
-use crate::drill::levers::{Levers, Run};
-use crate::orchestrator::Phase;
-use crate::record::{BrokenRule, EventKind, Firing};
-use crate::say::time;
-use crate::scenario::stack::Section;
-use crate::scenario::stack::{ANY_OF, ASSERTION, SETUP};
-use crate::scenario::{Action, LOG, Start, StepIx, Target};
-use crate::system::{About, System};
+use crate::model::record::{BrokenRule, EventKind, Firing};
+use crate::model::scenario::stack::{ANY_OF, ASSERTION, SETUP, Section};
+use crate::model::scenario::{Action, LOG, Start, StepIx, Target};
+use crate::model::text::say::time;
+use crate::running::drill::expect::Expectations;
+use crate::running::drill::levers::{Levers, Run};
+use crate::running::orchestrator::Phase;
+use crate::running::system::{About, System};
 
 /// How often the set-up is moved on.
 const ADVANCE_EVERY: Duration = Duration::from_millis(100);

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use firedrill_world::{Instant, micros};
 
-use crate::orchestrator::WORK_SAMPLE;
+use crate::running::orchestrator::WORK_SAMPLE;
 
 /// What any host may do beyond its rate: about ten seconds of real time.
 const BURST: u64 = 10_000_000;
@@ -42,7 +42,7 @@ impl Work {
         }
 
         self.since += WORK_SAMPLE;
-        crate::record::basis::count(&mut self.samples, program, 1);
+        crate::model::record::basis::count(&mut self.samples, program, 1);
 
         let usual_rate = self.before_faults * 1_000_000 / calm_until.as_micros();
         let rate = RATE_MIN.max(usual_rate * TIMES_USUAL);

@@ -1,0 +1,241 @@
+//! The random drills of our cluster for a [campaign](firedrill::campaign): those of a profile, or those like a file.
+
+use std::sync::Arc;
+
+use firedrill::backend::{self, Halt};
+use firedrill::campaign::{self as shared, Draws, Kept, Terms};
+use firedrill::record::Expectation;
+use firedrill::scenario::{Classifier, Demands, FaultSet, FuzzOptions, Vocabulary, with_backend};
+use firedrill::shrink::script::Scripted as _;
+use firedrill::steer::{Drills, Outline, Reached};
+use firedrill::stop::Stop;
+
+use crate::backend::{Loaded, halt};
+use crate::convert::convert;
+use crate::drill::{RecordedRun, RunOptions, play, waivers, words};
+use crate::fuzz::calls::keep_calls;
+use crate::fuzz::chosen::Choice;
+use crate::fuzz::coverage::Coverage;
+use crate::fuzz::profile::Drill;
+use crate::fuzz::steer::{self, Plan};
+use crate::fuzz::trial::{options, tested};
+use crate::fuzz::{EngineMix, Mix, PROFILES, Venue, WireMix};
+use crate::sabotage;
+use crate::scenario::catalog::verbs;
+use crate::scenario::model::{EventPattern, Fact, Step};
+use crate::scenario::{Document, Scenario, faults};
+use crate::shrink::settled;
+
+pub(crate) struct RandomDrills {
+    plan: Plan,
+    like: Option<Scenario>,
+    kept: Kept<Fact, EventPattern>,
+    options: FuzzOptions,
+    /// The faults to draw, unless they are the usual ones.
+    choice: Option<Choice>,
+    tick_ms: u64,
+}
+
+impl RandomDrills {
+    pub(crate) fn new(plan: Plan, like: Option<Document>) -> Self {
+        let tick_ms = like.as_ref().and_then(|like| like.engine?.tick_ms).unwrap_or(Venue::Turmoil.tick_ms());
+        let like = like.map(|like| (like.scenario, like.demands));
+
+        let expects = like
+            .iter()
+            .flat_map(|(like, _)| like.expects.iter().map(|it| (it.clone(), words::expect(like, it))));
+        let kept = Kept::new(expects, like.as_ref().map_or(&Demands::default(), |(_, demands)| demands));
+        Self {
+            plan,
+            like: like.map(|(like, _)| like),
+            kept,
+            options: FuzzOptions::default(),
+            choice: None,
+            tick_ms,
+        }
+    }
+
+    pub(crate) fn with_options(self, options: FuzzOptions, choice: Option<Choice>) -> Self {
+        Self { options, choice, ..self }
+    }
+
+    pub(crate) const fn mix(&self) -> Mix {
+        self.plan.mix
+    }
+
+    fn run_options(&self, drill: &Scenario, venue: Venue) -> RunOptions {
+        RunOptions { tick_ms: self.tick_ms, ..options(drill, venue, self.plan.sabotage) }
+    }
+
+    /// Who draws them.
+    pub(crate) fn profile(&self) -> String {
+        self.like.as_ref().map_or(self.plan.profile.name(), |like| &like.name).to_owned()
+    }
+}
+
+fn usual_steps(like: &Scenario, seed: u64) -> Vec<Step> {
+    let mild = verbs().iter().copied().filter(|verb| faults::is_default(verb.name)).collect();
+    let words = Vocabulary { verbs: mild, ..Vocabulary::default() };
+    let from_start = like.hosts.iter().take_while(|host| host.from_start).count();
+
+    let mut steps = firedrill::fuzz::faults(seed, &words, from_start, like.time_limit);
+    // Addresses and clocks of the file's own choosing stay as they are.
+    steps.iter_mut().for_each(|step| step.action.args.0.retain(|key, _| !["addr", "wall"].contains(key)));
+    steps
+}
+
+impl Drills for RandomDrills {
+    type Drill = Drill;
+    type Event = EventPattern;
+
+    fn draw(&self, seed: u64) -> Drill {
+        let Some(like) = &self.like else {
+            return match &self.choice {
+                Some(choice) => choice.of_profile(self.plan.profile, seed, self.plan.mix.venue(seed)),
+                None => self.plan.draw(seed),
+            };
+        };
+
+        let steps = match &self.choice {
+            Some(choice) => choice.steps(like, seed, self.plan.mix.venue(seed)),
+            None => usual_steps(like, seed),
+        };
+        let (name, about) = (format!("seed-{seed}"), format!("Drawn from seed {seed}."));
+        let mut drawn = Scenario { name, about, seed, steps, expects: self.kept.every(), ..like.clone() };
+        keep_calls(&mut drawn, like);
+        let drawn = settled(drawn.clone()).unwrap_or(drawn);
+        let venue = match self.plan.mix.venue(seed) {
+            Venue::Turmoil if self.plan.mix.engine == EngineMix::Turmoil => Venue::Turmoil,
+            _ if drawn.needs_full() => Venue::Full,
+            // Turmoil takes fewer hosts, and is too slow for a long drill.
+            Venue::Turmoil => Venue::Full,
+            venue @ (Venue::Fast | Venue::Full) => venue,
+        };
+        (drawn, venue)
+    }
+
+    fn outline(&self, drill: &Drill) -> Outline<EventPattern> {
+        self.plan.outline(drill)
+    }
+
+    fn rebuild(&self, drill: &Drill, outline: Outline<EventPattern>) -> Option<Drill> {
+        self.plan
+            .rebuild(drill, outline)
+            .filter(|(drill, _)| self.choice.as_ref().is_none_or(|choice| choice.allows(&drill.steps)))
+            .map(|(drill, venue)| (Scenario { expects: self.kept.every(), ..drill }, venue))
+    }
+
+    fn reach(&self, drill: &Drill) -> Option<Reached> {
+        self.plan.reach(drill)
+    }
+
+    fn write(&self, drill: &Drill, name: &str, about: &str) -> String {
+        with_backend(&steer::write(drill, self.tick_ms, name, about, &self.profile()), "cluster")
+    }
+}
+
+impl Draws for RandomDrills {
+    fn report(&self) -> shared::Report {
+        let mut report = blank_report(&self.plan);
+        report.profile = self.profile();
+        self.kept.begin(&mut report, self.like.as_ref().map_or(&[], |like| &like.files));
+        report
+    }
+
+    fn test(
+        &self,
+        seed: u64,
+        (drill, venue): &Drill,
+        for_corpus: bool,
+        stop: &Stop,
+    ) -> Result<shared::Tested, Halt> {
+        let with_goals = self
+            .like
+            .as_ref()
+            .map(|_| Scenario { expects: self.kept.with_goals(&drill.expects), ..drill.clone() });
+        let options = RunOptions { cancel: Some(stop.flag()), ..self.run_options(drill, *venue) };
+        let RecordedRun { mut record, reach, .. } =
+            play(with_goals.as_ref().unwrap_or(drill), &options, None).map_err(halt)?;
+
+        // A missed goal must neither fail the drill nor outrank a violation of liveness.
+        let goals = self.kept.take_goals(&mut record.expectations, Expectation::has_held);
+        if record.violation.is_none() && !reach.effective.iter().any(|verb| faults::is_fault(verb)) {
+            record.basis.miss_faults();
+        }
+        record.close_unmasked(&waivers(drill));
+
+        let own = tested(seed, *venue, drill, &record, reach);
+        let mut tested = own.shared();
+        tested.goals = goals;
+        tested.reached = for_corpus.then(|| own.reached()).flatten();
+
+        tested.judge(&self.options, record, waivers(drill));
+        Ok(tested)
+    }
+
+    fn options(&self) -> &FuzzOptions {
+        &self.options
+    }
+
+    fn without(&self, (drill, venue): &Drill, gone: &FaultSet) -> Option<Drill> {
+        let mut fewer = drill.clone();
+        if gone.is_empty() {
+            return Some((fewer, *venue));
+        }
+
+        let kept = Classifier::new(faults::is_fault).remove(&mut fewer.steps, gone);
+        fewer.keep_steps(&kept);
+        Some((settled(fewer)?, *venue))
+    }
+
+    fn seeds_of_file(&self) -> Option<u64> {
+        self.kept.seeds
+    }
+
+    fn open(&self, (drill, venue): Drill) -> (Arc<dyn backend::Drill>, &'static str) {
+        let options = self.run_options(&drill, venue);
+        (Arc::new(Loaded::new(drill, options)), venue.key())
+    }
+
+    fn venue(&self, seed: u64) -> &'static str {
+        self.plan.mix.venue(seed).key()
+    }
+}
+
+/// The report of a campaign that has not begun.
+pub(crate) fn blank_report(plan: &Plan) -> shared::Report {
+    let mut report = shared::Report::new("cluster", plan.profile.name(), convert(&Coverage::new()));
+    (report.mix, report.sabotage) = (convert(&plan.mix), plan.sabotage.map(|row| row.guard.to_owned()));
+    report
+}
+
+/// The goals of a report's profile, and how its seeds are played again.
+pub(crate) fn terms(report: &shared::Report) -> Terms {
+    let mix = serde_json::from_value(report.mix.clone()).unwrap_or(Mix::ALL);
+    // The goals of a profile need all of its faults.
+    let has_goals = report.like.is_none() && report.faults.is_empty();
+    let profile = PROFILES.iter().find(|profile| profile.name() == report.profile && has_goals);
+    let word = |word: serde_json::Value| word.as_str().map(str::to_owned);
+    let flags = [
+        ("profile", report.like.is_none().then(|| report.profile.clone())),
+        // A file may name another engine.
+        (
+            "engine",
+            word(convert(&mix.engine)).filter(|_| mix.engine != EngineMix::Mix || report.like.is_some()),
+        ),
+        ("wire", word(convert(&mix.wire)).filter(|_| mix.wire != WireMix::Mix)),
+        ("sabotage", report.sabotage.clone()),
+    ];
+    let venues = [
+        (Venue::Fast, "the event engine", ""),
+        (Venue::Full, "the event engine with real bytes", " --wire full"),
+        (Venue::Turmoil, "turmoil", " --engine turmoil"),
+    ];
+    Terms {
+        goals: convert::<Coverage>(&report.coverage)
+            .goals(profile.map(|it| it.sometimes()).unwrap_or_default(), mix),
+        flags: flags.into_iter().filter_map(|(flag, value)| Some(format!(" --{flag} {}", value?))).collect(),
+        venues: venues.map(|(venue, name, flags)| (venue.key().to_owned(), (name, flags))).into(),
+        beyond_any_drill: report.sabotage.as_deref().and_then(sabotage::find).and_then(|row| row.uncaught),
+    }
+}

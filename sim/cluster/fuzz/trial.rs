@@ -1,0 +1,102 @@
+//! Plays the drill of one seed.
+
+use firedrill::campaign as shared;
+use firedrill::record::Record;
+
+use super::profile::{Drill, Profile};
+use super::venue::{Mix, Venue};
+use crate::drill::budget::{expected_inputs, inputs_max};
+use crate::drill::{RunError, RunOptions, play};
+use crate::outcome::Failure;
+use crate::sabotage::Sabotage;
+use crate::scenario::Scenario;
+use crate::truth::reach::Reach;
+
+/// The result of one seed.
+#[derive(Debug, Clone)]
+pub struct Tested {
+    /// The seed.
+    pub seed: u64,
+    /// Where it ran.
+    pub venue: Venue,
+    /// What it reached.
+    pub reach: Reach,
+    /// Why it failed, if it did.
+    pub failure: Option<Failure>,
+    /// Inputs handled.
+    pub events: u64,
+    /// Virtual time, in microseconds.
+    pub simulated_us: u64,
+    /// Inputs a drill of this size is expected to handle; a campaign compares seeds by the quotient.
+    pub expected: u64,
+}
+
+/// How the drill of a seed is run at its venue.
+pub fn options(scenario: &Scenario, venue: Venue, sabotage: Option<&'static Sabotage>) -> RunOptions {
+    RunOptions {
+        engine: venue.engine(),
+        wire: venue.wire(),
+        tick_ms: venue.tick_ms(),
+        sabotage,
+        timeline: false,
+        inputs_max: Some(inputs_max(scenario)),
+        ..RunOptions::default()
+    }
+}
+
+/// Plays the drill of one seed.
+///
+/// # Errors
+/// [`RunError`] when a profile drew a drill that its venue cannot run.
+pub fn try_seed(
+    profile: &dyn Profile,
+    seed: u64,
+    mix: Mix,
+    sabotage: Option<&'static Sabotage>,
+) -> Result<Tested, RunError> {
+    let venue = mix.venue(seed);
+    try_drill(seed, &(profile.draw(seed, venue), venue), sabotage)
+}
+
+/// Plays the drill that stands for a seed.
+pub(crate) fn try_drill(
+    seed: u64,
+    (scenario, venue): &Drill,
+    sabotage: Option<&'static Sabotage>,
+) -> Result<Tested, RunError> {
+    let run = play(scenario, &options(scenario, *venue, sabotage), None)?;
+    Ok(tested(seed, *venue, scenario, &run.record, run.reach))
+}
+
+pub(crate) fn tested(seed: u64, venue: Venue, scenario: &Scenario, record: &Record, reach: Reach) -> Tested {
+    Tested {
+        seed,
+        venue,
+        failure: record.failure(),
+        events: record.stats.events,
+        simulated_us: record.end.as_micros(),
+        expected: expected_inputs(scenario),
+        reach,
+    }
+}
+
+impl Tested {
+    pub(crate) fn shared(&self) -> shared::Tested {
+        let mut tested = shared::Tested::default();
+        (tested.seed, tested.venue, tested.failure) =
+            (self.seed, self.venue.key().into(), self.failure.clone());
+        (tested.events, tested.expected, tested.simulated_us) =
+            (self.events, self.expected.max(1), self.simulated_us);
+        tested.reach = self.reach.shared();
+        tested
+    }
+}
+
+impl Reach {
+    pub(crate) fn shared(&self) -> shared::Reach {
+        let [events, verbs, effective, traces] = [&self.events, &self.fired, &self.effective, &self.traces]
+            .map(|names| names.iter().map(|name| (*name).into()).collect());
+        let pairs = self.pairs.iter().map(|(first, second)| format!("{first}, {second}").into()).collect();
+        shared::Reach { events, verbs, effective, traces, pairs }
+    }
+}
