@@ -22,6 +22,7 @@ mod settings;
 mod stacks;
 mod surroundings;
 mod teeth;
+mod verdict_table;
 mod verdicts;
 mod why;
 mod workflows;

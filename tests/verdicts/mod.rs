@@ -3,6 +3,7 @@
 
 mod accounts;
 mod blind_spots;
+mod common_rules;
 mod crashes;
 mod loops;
 mod matrix;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-use firedrill::drill::{Branch, Levers as _};
+use firedrill::drill::Branch;
 
 use crate::engine::turmoil::TurmoilOptions;
 use crate::oracles::UnknownOracle;

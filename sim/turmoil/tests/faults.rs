@@ -8,7 +8,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::time::timeout;
 use turmoil::net::{TcpListener, TcpStream, UdpSocket};
 
-use crate::sleep;
+use crate::{fails, sleep};
 
 async fn echo() -> turmoil::Result {
     let listener = TcpListener::bind("0.0.0.0:9000").await?;
@@ -101,6 +101,58 @@ fn datagrams_are_lost_to_a_cut_and_kept_by_a_hold() {
     assert_eq!(received("cut = { from = 'server', to = 'client' }"), 30);
     assert_eq!(received("hold = { from = 'client', to = 'server' }"), 30);
     assert!((11..30).contains(&received("link = { from = 'client', to = 'server', loss = '50%' }")));
+}
+
+/// The server sends a datagram every 20 ms. The client logs each one, and gives up after a long silence.
+fn ticker(fail_rate: f64) -> Drill {
+    drill(|sim| {
+        sim.host("server", || async {
+            let socket = UdpSocket::bind("0.0.0.0:1").await?;
+            loop {
+                socket.send_to(b".", "client:1").await?;
+                sleep(20).await?;
+            }
+        });
+        sim.client("client", async {
+            let socket = UdpSocket::bind("0.0.0.0:1").await?;
+            for _ in 0..200 {
+                let datagram = timeout(Duration::from_millis(2_500), socket.recv_from(&mut [0])).await;
+                datagram.map_err(|_| "a long silence")??;
+                tracing::info!("received");
+            }
+            Ok(())
+        });
+    })
+    .builder(move |builder| builder.fail_rate(fail_rate))
+    .spare("server")
+}
+
+#[test]
+fn link_faults_work_beside_the_fail_rate_of_a_test() {
+    let received_during = |fault: &str| {
+        let story = ticker(0.05).scenario(&step(fault)).run().story;
+        let during = story.iter().filter(|entry| (100_000..2_000_000).contains(&entry.at_us));
+        during.filter(|entry| entry.text == "INFO received").count()
+    };
+
+    let undisturbed = received_during("cut = { from = 'client', to = 'server' }");
+    assert!(undisturbed > 60, "{undisturbed}");
+    for fault in [
+        "isolate = 'server'",
+        "cut = { from = 'server', to = 'client' }",
+        "hold = { from = 'server', to = 'client' }",
+    ] {
+        assert_eq!(received_during(fault), 0, "{fault}");
+    }
+
+    let with_loss = received_during("link = { from = 'server', to = 'client', loss = '50%' }");
+    assert!((20..undisturbed * 3 / 4).contains(&with_loss), "{with_loss} of {undisturbed}");
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn a_campaign_finds_a_bug_beside_the_fail_rate_of_a_test() {
+    fails(&["FAIL", "a long silence"], || ticker(0.05).fuzz(0..40));
 }
 
 #[test]

@@ -7,7 +7,6 @@ use std::task::Waker;
 use bytes::Bytes;
 use firedrill_core::limits::{FRAME_BYTES_MAX, FRAME_PREFIX_BYTES};
 use firedrill_world::{FaultId, HostIx, Instant};
-use tokio::io::AsyncReadExt as _;
 use tokio::sync::Notify;
 
 use super::quirks::Quirks;

@@ -18,6 +18,7 @@ use crate::analysis::backend::{Drill, Halt, Outcome, Play, Settings, Source};
 use crate::analysis::replay::{self, Comparison};
 use crate::model::exit::Exit;
 use crate::model::file::{Table, has_extension};
+use crate::model::record::Conclusion;
 use crate::model::scenario::{Demands, FindingOptions, Variant};
 use crate::running::stop::{Stop, now};
 
@@ -257,8 +258,15 @@ impl<'a> Context<'a> {
         problems: &[String],
     ) -> Result<(), Halt> {
         let path = path.display().to_string();
-        let document =
+        let mut document =
             json!({ "path": path, "verdict": verdict, "exit_code": exit.code(), "problems": problems });
+
+        // A file that is invalid or skipped has no verdict.
+        let ends = [Conclusion::Interrupted, Conclusion::NotDeterministic];
+        if let Some(conclusion) = ends.into_iter().find(|conclusion| conclusion.exit() == exit) {
+            document["verdict_label"] = conclusion.label().into();
+        }
+
         Ok(writeln!(self.out, "{document}")?)
     }
 }
