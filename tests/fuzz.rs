@@ -189,7 +189,7 @@ fn a_sabotage_that_nobody_notices_fails_unless_nobody_can() {
     };
     let unnoticed = fuzz("refutation", "text");
     ended(&unnoticed, 4);
-    let sentence = "FAIL  2 drills, and nothing noticed that the guard refutation is off";
+    let sentence = "INCOMPLETE  2 drills, and nothing noticed that the guard refutation is off";
     assert!(text(&unnoticed.stdout).contains(sentence), "{}", text(&unnoticed.stdout));
     let junit = fuzz("refutation", "junit");
     ended(&junit, 4);

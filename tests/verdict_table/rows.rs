@@ -80,8 +80,10 @@ pub(super) const ROWS: &[Row] = &[
             (Turmoil, "fuzz.faults = ['partition']\noracles.off.checked = 'on purpose'"),
         ],
     },
-    Row {
-        name: "known",
+    Row { name: "waived-check", conclusion: Conclusion::Pass, key: "pass", has_caveat: false, scopes: &[Scope::Drill, Scope::Campaign],
+drills: &[(Programs, "check = [{ name = 'runs', after_recovery = 'no-such-command' }]\nservice.a.program = 'sleep 1000'
+oracles.off.checked = 'on purpose'")], },
+Row { name: "known",
         conclusion: Conclusion::Known(FailureKind::Safety),
         key: "safety",
         has_caveat: false,
@@ -151,10 +153,7 @@ pub(super) const ROWS: &[Row] = &[
         ),
     },
     Row {
-        name: "fixed",
-        conclusion: Conclusion::Fail(FailureKind::Expectation),
-        key: "expectation",
-        has_caveat: false,
+        name: "fixed", conclusion: Conclusion::Fail(FailureKind::Expectation), key: "expectation", has_caveat: true,
         scopes: &[Scope::Drill],
         drills: &[
             (Cluster, "fails = 'views_agree'"),

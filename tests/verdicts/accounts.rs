@@ -73,7 +73,11 @@ fn an_interrupted_shard_does_not_merge_to_a_pass() {
         stack = stack.with("report.json", &report.to_string());
 
         stack.json("merge report.json --report page.html", code);
-        assert!(stack.read("page.html").contains(&format!("\"passed\":{}", code == 0)));
+        assert!(stack.read("page.html").contains(if code == 0 {
+            r#""verdict_label":"PASS""#
+        } else {
+            r#""verdict_label":"INCOMPLETE""#
+        }));
     }
 }
 

@@ -3,6 +3,7 @@
 use std::fs;
 
 use quick_junit::{Report, TestCaseStatus};
+use serde_json::Value;
 
 use super::{SAY, service};
 use crate::stacks::{Stack, assert_has};
@@ -62,16 +63,12 @@ fn junit_fails_the_case_of_a_broken_rule() {
     assert!(of_rule.iter().all(|case| matches!(case.status, TestCaseStatus::NonSuccess { .. })), "{junit}");
 }
 
-#[test]
-#[ignore = "slow"]
-fn a_program_that_is_replaced_during_a_campaign_is_not_called_non_deterministic() {
-    let stack = service("test -e booted && exit 3; touch booted; sync", "fuzz.faults = ['restart']");
+/// Plays a campaign, and replaces its program by a correct one as soon as the first finding is saved.
+fn replaced_during_campaign(stack: &Stack, options: &str) -> String {
+    std::thread::scope(|scope| {
+        let line = format!("fuzz stack.toml --seeds 0..300 --jobs 1 --shrink-for 0s {options}");
+        let campaign = scope.spawn(move || stack.call(&line));
 
-    let report = std::thread::scope(|scope| {
-        let campaign =
-            scope.spawn(|| stack.json("fuzz stack.toml --seeds 0..300 --jobs 1 --shrink-for 0s", 1));
-
-        // A finding is saved as soon as its drill fails, and played again after the campaign.
         let has_finding =
             || fs::read_dir(stack.0.join("findings")).is_ok_and(|mut files| files.next().is_some());
         while !has_finding() && !campaign.is_finished() {
@@ -80,7 +77,48 @@ fn a_program_that_is_replaced_during_a_campaign_is_not_called_non_deterministic(
         fs::write(stack.0.join("fixed.sh"), "exec sleep 1000").unwrap();
         fs::rename(stack.0.join("fixed.sh"), stack.0.join("db.sh")).unwrap();
 
-        campaign.join().unwrap()
-    });
-    assert_has(&report["failures"][0]["found"]["changed_files"], "db.sh");
+        let (code, out, err) = campaign.join().unwrap();
+        assert_eq!(code, 1, "{out}{err}");
+        out
+    })
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_program_that_is_replaced_during_a_campaign_is_named_and_not_called_non_deterministic() {
+    let fails_after_restart =
+        || service("test -e booted && exit 3; touch booted; sync", "fuzz.faults = ['restart']");
+
+    let text = replaced_during_campaign(&fails_after_restart(), "--quiet");
+    assert!(text.contains("warning     db.sh changed while firedrill was running"), "{text}");
+
+    // The campaign itself notices, so the warning does not depend on a finding that no longer fails.
+    let report = replaced_during_campaign(&fails_after_restart(), "--format json");
+    assert_has(&serde_json::from_str::<Value>(&report).unwrap()["changed_files"], "db.sh");
+
+    let untouched = fails_after_restart().json("fuzz stack.toml --seeds 0..4 --shrink-for 0s", 1);
+    assert_eq!(untouched["changed_files"], Value::Null);
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_campaign_without_effective_faults_shows_that_with_its_own_command_and_never_looks_complete() {
+    let silent = "service.idle.program = 'sleep 1000'\nfuzz.faults = ['partition']";
+    let stack = service("", silent);
+    let (_, out, _) = stack.call("fuzz stack.toml --seeds 0..4");
+    let (_, command) = out.lines().find_map(|line| line.split_once("firedrill ")).unwrap();
+    assert_eq!(stack.call(command).0, 4, "{command}");
+
+    let waived = service("", &format!("{silent}\noracles.off.checked = 'on purpose'"));
+    for format in ["text", "github"] {
+        let (_, out, _) = waived.call(&format!("fuzz stack.toml --seeds 0..4 --format {format}"));
+        assert!(out.contains("every invariant that was checked held"), "{out}");
+    }
+}
+
+#[test]
+fn why_names_the_verdict_of_a_drill_whose_known_defect_is_gone() {
+    let (code, _, err) = Stack::new("nodes.count = 2\nfails = 'views_agree'").call("why stack.toml --seed 1");
+
+    assert!(code == 4 && err.starts_with("FAIL: ") && err.contains("remove `fails`"), "{err}");
 }

@@ -153,6 +153,11 @@ pub fn replay(
         return Ok((again, Comparison::Reproduced));
     }
 
+    // A run from a snapshot does not know which files it has read.
+    if outcome.recording.files.is_empty() {
+        outcome.recording.files.clone_from(&again.recording.files);
+    }
+
     let told = |mut difference: Difference| {
         difference
             .event

@@ -10,12 +10,15 @@ use crate::shop::shop;
 
 const TEST: &str = "commands::subject";
 
+/// For campaigns that are too short, or too empty, for any fault to have an effect.
+const WITHOUT_EFFECT: &str = "oracles.off.checked = 'no fault has to have an effect'";
+
 /// Passes unless another test starts it.
 #[test]
 fn subject() {
     let is_defective = std::env::var_os("IS_DEFECTIVE").is_some();
     let seeds = if std::env::var_os("ONLY_KEPT").is_some() || !is_defective { 3..4 } else { 0..20 };
-    shop(!is_defective).fuzz(seeds);
+    shop(!is_defective).scenario(WITHOUT_EFFECT).fuzz(seeds);
 }
 
 /// A copy of the binary in a folder of its own, so that its findings are there, too.
@@ -95,6 +98,7 @@ fn spins() {
             Ok(())
         });
     })
+    .scenario(WITHOUT_EFFECT)
     .fuzz(0..20);
 }
 

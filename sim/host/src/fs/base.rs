@@ -9,7 +9,6 @@ use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::os::unix::fs::{FileExt, FileTypeExt, MetadataExt, OpenOptionsExt};
 use std::path::Path;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
 
 use firedrill_world::WallTime;
 use rustix::io::Errno;
@@ -86,23 +85,6 @@ pub(crate) fn hash_opened(folder: &Path) -> BTreeMap<String, String> {
     OPENED.with_borrow(|opened| {
         opened.iter().filter_map(hashed).chain(IMAGES.with_borrow(Clone::clone)).collect()
     })
-}
-
-/// Those of them that were written or replaced after `time`.
-pub(crate) fn changed_since(time: SystemTime, folder: &Path) -> Vec<String> {
-    // A rename, or a copy that keeps the modification time, still sets the status change time.
-    let has_changed = |path: &Path| {
-        let Ok(real) = path.metadata() else { return false };
-        let changed_at =
-            Duration::new(real.ctime().unsigned_abs(), u32::try_from(real.ctime_nsec()).unwrap_or(0));
-        SystemTime::UNIX_EPOCH + changed_at > time
-    };
-
-    let mut paths: Vec<Arc<Path>> = OPENED.with_borrow(|opened| opened.iter().cloned().collect());
-    IMAGES.with_borrow(|images| paths.extend(images.keys().map(|source| Path::new(source).into())));
-
-    paths.retain(|path| has_changed(path));
-    paths.iter().map(|path| path.strip_prefix(folder).unwrap_or(path).display().to_string()).collect()
 }
 
 fn errno(error: &std::io::Error) -> Errno {

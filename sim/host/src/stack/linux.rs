@@ -2,7 +2,7 @@
 
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use firedrill::file::{Problems, Table};
 use firedrill::inspect::{Inspector, Look};
@@ -14,7 +14,7 @@ use firedrill::stop::SharedFlag;
 use firedrill::system::{CallWatch, Linux};
 use firedrill_world::{FaultId, HostIx};
 
-use super::config::{Config, folder};
+use super::config::Config;
 use super::host::Instruction;
 use super::host::{Host, Seen};
 use super::orchestrator::Orchestration;
@@ -36,10 +36,6 @@ impl Linux<Host, Config> for SimulatedKernel {
 
     fn has_image(&self, hash: &str) -> bool {
         crate::container::images::is_cached(hash)
-    }
-
-    fn files_changed_since(&self, time: SystemTime) -> Vec<String> {
-        crate::fs::changed_since(time, &folder())
     }
 
     fn orchestrator(&self, scenario: &DrillSpec) -> Box<dyn Orchestrator<Host>> {

@@ -173,7 +173,7 @@ impl<S: Driver> Drill for Loaded<S> {
         // A worker or a remembered record would not tell this thread which files the run reads.
         let options = Options { seed: play.seed, ..Options::default() };
         self.pool.system.judge(&self.scenario, options, &play.stop).ok()?;
-        ChangedFiles::new(S::changed_files_of_last_run(self.pool.created_at))
+        ChangedFiles::since(self.pool.created_at, S::files_of_last_run().into_keys())
     }
 
     fn inspected(&self) -> Option<&dyn Inspected> {

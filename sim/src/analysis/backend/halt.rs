@@ -1,5 +1,7 @@
 //! Why a drill, a campaign or a command has no result.
 
+use std::collections::BTreeSet;
+use std::time::SystemTime;
 use std::{fmt, io};
 
 use serde::{Deserialize, Serialize};
@@ -73,10 +75,34 @@ impl Halt {
 pub struct ChangedFiles(Vec<String>);
 
 impl ChangedFiles {
-    /// `None` if there is no such file.
-    pub(crate) fn new(paths: Vec<String>) -> Option<Self> {
-        (!paths.is_empty()).then_some(Self(paths))
+    /// Those of the files that were written or replaced after `time`; `None` if there is none.
+    pub(crate) fn since(time: SystemTime, paths: impl Iterator<Item = String>) -> Option<Self> {
+        let changed: Vec<String> =
+            paths.filter(|path| changed_at(path).is_some_and(|at| at > time)).collect();
+        (!changed.is_empty()).then_some(Self(changed))
     }
+
+    /// The files of either.
+    pub(crate) fn union(one: Option<Self>, other: Option<Self>) -> Option<Self> {
+        let paths: BTreeSet<String> = one.into_iter().chain(other).flat_map(|files| files.0).collect();
+        (!paths.is_empty()).then(|| Self(paths.into_iter().collect()))
+    }
+}
+
+/// The status change time, which even a rename or a copy that keeps the modification time sets.
+#[cfg(unix)]
+fn changed_at(path: &str) -> Option<SystemTime> {
+    use std::os::unix::fs::MetadataExt as _;
+
+    let metadata = std::fs::metadata(path).ok()?;
+    let since_epoch =
+        std::time::Duration::new(metadata.ctime().try_into().ok()?, metadata.ctime_nsec().try_into().ok()?);
+    Some(SystemTime::UNIX_EPOCH + since_epoch)
+}
+
+#[cfg(not(unix))]
+fn changed_at(path: &str) -> Option<SystemTime> {
+    std::fs::metadata(path).ok()?.modified().ok()
 }
 
 impl fmt::Display for ChangedFiles {

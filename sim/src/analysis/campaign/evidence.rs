@@ -3,6 +3,7 @@
 use super::failed::Failed;
 use super::report::{CRASH_POINT, Report};
 use super::unchecked::Gap;
+use crate::analysis::backend::ChangedFiles;
 use crate::model::outcome::Failure;
 use crate::model::record::{Conclusion, FailureKind, identity};
 use crate::model::scenario::CHECKED;
@@ -62,15 +63,14 @@ impl Report {
     /// What a pass does not cover, beside the warnings of its drills.
     pub(crate) fn caveats(&self) -> Vec<String> {
         let left_out = self.left_out.iter().map(|expect| format!("random drills leave out the expectation `{expect}`; add in_fuzz = \"every\" or \"some\" to it"));
-        let found = self.findings().into_iter().filter_map(|failed| failed.found);
-        let changed = found.filter_map(|found| {
-            let changed = found.changed_files?;
-            Some(format!(
-                "{changed}, and seed {} no longer fails as it did; run the campaign again",
-                found.seed
-            ))
-        });
-        left_out.chain(changed).chain(self.describe_cut_off()).collect()
+        left_out.chain(self.describe_changed_files()).chain(self.describe_cut_off()).collect()
+    }
+
+    /// Names the files that were replaced during the campaign or its analysis, if there are any.
+    pub(crate) fn describe_changed_files(&self) -> Option<String> {
+        let of_findings = self.findings().into_iter().map(|failed| failed.found?.changed_files);
+        let changed = of_findings.fold(self.changed_files.clone(), ChangedFiles::union)?;
+        Some(format!("{changed}, so the drills did not all test the same build; run the campaign again"))
     }
 
     /// Whether some drill had a fault, and ran every check.

@@ -16,6 +16,7 @@ use super::storage::Storage;
 use super::survival::Survival;
 use super::tested::{Coverage, Tested};
 use super::unchecked::Unchecked;
+use crate::analysis::backend::ChangedFiles;
 use crate::analysis::steer::Summary;
 use crate::model::outcome::Failure;
 use crate::model::record::basis::{self, Tally};
@@ -113,6 +114,9 @@ pub struct Report {
     /// The runs whose crash point did not come. No waiver accepts those.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub(crate) missed_crash_points: u64,
+    /// The programs and other files that were replaced while the drills ran.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) changed_files: Option<ChangedFiles>,
     /// The shards that Ctrl-C ended.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) interrupted: Vec<Shard>,
@@ -227,6 +231,7 @@ impl Report {
             storage: Storage::default(),
             cut_off: Vec::new(),
             missed_crash_points: 0,
+            changed_files: None,
             interrupted: Vec::new(),
             supervised_exits: SupervisedExits::default(),
             survival: Survival::default(),
@@ -369,6 +374,7 @@ impl Report {
         self.storage.merge(&other.storage);
         self.supervised_exits.merge(other.supervised_exits);
         self.survival.merge(other.survival);
+        self.changed_files = ChangedFiles::union(self.changed_files.take(), other.changed_files);
         self.interrupted.extend(other.interrupted);
         self.interrupted.sort_unstable();
         include(&mut self.cut_off, &other.cut_off);

@@ -12,6 +12,7 @@ use super::shell::quoted;
 use crate::adapters::interface::Backend;
 use crate::analysis::campaign::{Failed, Found, GOALS_FROM_SEEDS, Gap, KeptDrill, Report, Terms, untested};
 use crate::model::exit::Exit;
+use crate::model::record::basis::FAULTS;
 use crate::model::record::{Conclusion, identity};
 use crate::model::seeds::Shard;
 use crate::model::text::say::{self, Fact, count, moment};
@@ -150,7 +151,9 @@ impl<'a> CampaignResult<'a> {
 
     /// The command that shows why a check did not run.
     pub(super) fn command_of_gap(&self, gap: &Gap) -> Option<String> {
-        self.command_of_example(gap.kept.as_ref(), gap.first_seed)
+        // Only a campaign demands an effective fault, so `run` would pass the saved drill.
+        let as_campaign = if gap.check == FAULTS { self.command_of_seed(gap.first_seed) } else { None };
+        as_campaign.or_else(|| self.command_of_example(gap.kept.as_ref(), gap.first_seed))
     }
 
     /// The command that plays a drill that is no finding.
@@ -458,9 +461,14 @@ impl<'a> CampaignResult<'a> {
             None if self.conclusion == Conclusion::NotDeterministic => {
                 Finding::error("not_deterministic", "a seed failed, and did not when it was played again")
             }
-            None if !report.has_complete_drill() => {
-                Finding::error("nothing_ran", "no drill ran every check that its file asks for")
-            }
+            None if !report.has_complete_drill() && !report.basis.known.is_empty() => Finding::error(
+                "nothing_ran",
+                "known failures kept every drill from running all checks; play more seeds, or fix one of them",
+            ),
+            None if !report.has_complete_drill() => Finding::error(
+                "nothing_ran",
+                "no drill had an effective fault and ran every check that its file asks for",
+            ),
             None if report.failures.is_empty() && self.is_unchecked() => {
                 Finding::error("nothing_ran", "not every drill ran every check that its file asks for")
             }

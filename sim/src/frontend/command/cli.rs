@@ -357,7 +357,7 @@ Examples:
 The run is branched at many moments. From each, alternative futures are simulated with different delays, losses and \
 scheduling, and with steps omitted, moved or shortened. A jump in their failure rate marks a deciding event.
 
-Exits with 1 or 3 if the drill fails, as `firedrill run` does, and with 4 if it passes.")]
+Exits as `firedrill run` does if the run has a failure, even a known one, and with 4 if it has none.")]
 pub(crate) struct WhyArgs {
     /// Which run.
     #[command(flatten)]

@@ -17,7 +17,7 @@ use super::findings::Findings;
 use super::pace::{Hangs, Meter};
 use super::{files, text};
 use crate::adapters::interface::{Backend, Request};
-use crate::analysis::backend::{Halt, Outcome, Play, Source};
+use crate::analysis::backend::{ChangedFiles, Halt, Outcome, Play, Source};
 use crate::analysis::campaign::{self, Failed, Generator, Plan, Progress, Report, Wish};
 use crate::analysis::replay::{self, Comparison};
 use crate::model::exit::Exit;
@@ -27,7 +27,7 @@ use crate::model::scenario::{KnownFailure, USUAL_SEEDS};
 use crate::model::seeds::Seeds;
 use crate::output::terminal::style::{BAD, FAINT, paint};
 use crate::running::progress;
-use crate::running::stop::{Allowance, now};
+use crate::running::stop::{Allowance, now, wall_now};
 
 /// The nominal cost for which a test shrinks its findings.
 const TEST_SHRINKS_FOR: Duration = Duration::from_secs(60);
@@ -91,10 +91,11 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
         budget: options.budget,
         stop: context.stop.clone(),
     };
+    let checked_at = wall_now();
     let repeated = progress::shown(shows_progress.then_some("determinism check"), || {
         repeats(backend, &*generator, &plan)
     });
-    let played = repeated.and_then(|drill_takes| {
+    let played = repeated.and_then(|Sample { cost: drill_takes, files }| {
         plan.budget = plan.budget.map(|budget| budget.saturating_sub(began.elapsed()));
         let mut findings = Findings::new(
             backend,
@@ -128,6 +129,7 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
         }
 
         findings.analyse(&mut report, &budget, progress)?;
+        report.changed_files = ChangedFiles::since(checked_at, files.into_iter());
         findings.keep_unchecked(&mut report);
         findings.keep_exits(&mut report);
         findings.keep_failing_cells(&mut report);
@@ -193,10 +195,19 @@ fn crash_points(all: Option<u64>, asked: Option<Seeds>) -> Result<Seeds, String>
     }
 }
 
-/// A campaign proves nothing unless its drills repeat. Returns the nominal cost of one run, or zero if none was needed.
-fn repeats(backend: &dyn Backend, generator: &dyn Generator, plan: &Plan) -> Result<Duration, Halt> {
+/// What one run tells about the others of its campaign. It is empty if no run was needed.
+#[derive(Default)]
+struct Sample {
+    /// The nominal cost.
+    cost: Duration,
+    /// The files of the real machine that it read.
+    files: Vec<String>,
+}
+
+/// A campaign proves nothing unless its drills repeat.
+fn repeats(backend: &dyn Backend, generator: &dyn Generator, plan: &Plan) -> Result<Sample, Halt> {
     let Some(seed) = plan.shard.nth(plan.seeds, 0).filter(|_| backend.is_foreign()) else {
-        return Ok(Duration::ZERO);
+        return Ok(Sample::default());
     };
     // Most of a budget is for the campaign itself.
     let play = Play {
@@ -214,8 +225,11 @@ fn repeats(backend: &dyn Backend, generator: &dyn Generator, plan: &Plan) -> Res
             Err(format!("the stack does not come up: {}; `{} run` shows what it prints", broken.fact, name())
                 .into())
         }
-        Ok((outcome, _)) => Ok(outcome.record.cost.setup + outcome.record.cost.drill),
-        Err(Halt::Stopped(_)) => Ok(plan.budget.unwrap_or_default() / 8),
+        Ok((outcome, _)) => Ok(Sample {
+            cost: outcome.record.cost.setup + outcome.record.cost.drill,
+            files: outcome.recording.files.into_keys().collect(),
+        }),
+        Err(Halt::Stopped(_)) => Ok(Sample { cost: plan.budget.unwrap_or_default() / 8, files: Vec::new() }),
         Err(halt) => Err(halt),
     }
 }

@@ -55,6 +55,14 @@ impl Played {
             outcome.record.conclusion(&outcome.waivers(&head.hosts, demands.fails.as_slice()))
         };
 
+        // Nothing in the record of such a run shows why it fails.
+        if let Some(known) = &demands.fails
+            && outcome.record.has_passed()
+            && !conclusion.is_success()
+        {
+            outcome.record.basis.warn("fails", format!("the known defect `{known}` did not show"));
+        }
+
         Self {
             backend,
             head,

@@ -187,6 +187,19 @@ pub(super) fn why(
         )?;
         return Ok(Exit::NothingRan);
     }
+    if let Some(fixed) = played.fixed() {
+        writeln!(context.err, "{}: {fixed}", played.conclusion.label())?;
+        if args.format == StoryFormat::Text {
+            return Ok(Exit::NothingRan);
+        }
+    } else if played.is_known() {
+        writeln!(
+            context.err,
+            "note: the verdict is {}, since `fails` names this failure",
+            played.conclusion.label()
+        )?;
+    }
+
     let Some(traced) = &played.outcome.traced else { return Ok(Exit::NothingRan) };
     let (drill, original) = traced.futures(&stop);
     let patience = budget.or(work).map_or(PATIENCE, |budget| budget / 2);

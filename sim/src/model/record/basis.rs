@@ -253,6 +253,9 @@ pub(crate) struct Tally {
     /// Those of them for which a rule excuses that.
     #[serde(default)]
     pub(crate) excused: u64,
+    /// Whether a run has left out a check that its file waives.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    has_waived: bool,
     /// The keys of `skipped` that are warnings, each with its count in all runs.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     warnings: BTreeMap<String, u64>,
@@ -272,6 +275,7 @@ impl Tally {
         let is_excused = basis.skipped.iter().all(|skipped| skipped.warning || !skipped.required);
         self.excused += u64::from(basis.missed().is_some() && basis.known.is_none() && is_excused);
         for skipped in &basis.skipped {
+            self.has_waived |= skipped.is_asked_for && !skipped.required && !skipped.warning;
             count(&mut self.skipped, &skipped.text(), 1);
             if skipped.warning {
                 count(&mut self.warnings, &skipped.text(), skipped.times);
@@ -313,6 +317,7 @@ impl Tally {
     /// What a campaign without findings has shown.
     pub(crate) fn held(&self) -> String {
         match self.known.values().sum() {
+            0 if self.has_waived => "every invariant that was checked held".to_owned(),
             0 => "every invariant held".to_owned(),
             known => format!("no new failure; {} failed in a known way", grouped(known)),
         }
@@ -322,6 +327,7 @@ impl Tally {
         self.acknowledged += other.acknowledged;
         self.incomplete += other.incomplete;
         self.excused += other.excused;
+        self.has_waived |= other.has_waived;
         merge(&mut self.warnings, &other.warnings);
         self.properties.merge(&other.properties);
         merge(&mut self.known, &other.known);

@@ -1,6 +1,6 @@
 // The page of a campaign: what the system survived, the findings, the checks, and the coverage.
 
-const { report, survival, findings, endless, goals, folder, program, conclusion, system, caveats } = data;
+const { report, survival, findings, endless, goals, folder, program, conclusion, held, system, caveats } = data;
 const played = report.totals.seeds;
 const failing = report.failures.reduce((sum, failed) => sum + failed.seeds.length, 0);
 
@@ -145,7 +145,7 @@ document.body.append(make("main", {},
     make("span", { class: passed ? "verdict" : "verdict bad" }, label),
     make("h1", {}, `fuzz ${report.profile}`),
     make("div", { class: "tools" }, themeSwitch()),
-    make("p", { class: "about" }, kinds ? `${many(failing, "seed")} of ${count(played)} failed.` : passed ? `Every invariant held in ${many(played, "drill")} drawn from seeds.` : "Nothing failed, but not every check ran.")),
+    make("p", { class: "about" }, kinds ? `${many(failing, "seed")} of ${count(played)} failed.` : passed ? `${many(played, "drill")} drawn from seeds: ${held}.` : "Nothing failed, but not every check ran.")),
   make("div", { class: "facts" }, facts.map(([name, value]) => make("span", {}, `${name} `, make("b", {}, value)))),
   caveats.map((caveat) => make("p", { class: "about" }, `Warning: ${caveat}`)),
   survivalTable(), seedRow(), findings.map(failureCard), properties(),

@@ -35,6 +35,6 @@ pub(crate) fn page_with_verdict(
     let survival = SurvivalTable::new(&report.survival, |kept, _| {
         Some(format!("{program} run {folder}/{}.toml", kept?.name))
     });
-    let data = json!({ "report": report, "survival": survival, "findings": findings, "endless": endless, "goals": goals, "folder": folder, "conclusion": conclusion, "system": crate::model::text::say::system(&report.backend), "caveats": report.caveats(), "program": program });
+    let data = json!({ "report": report, "survival": survival, "findings": findings, "endless": endless, "goals": goals, "folder": folder, "conclusion": conclusion, "held": report.basis.held(), "system": crate::model::text::say::system(&report.backend), "caveats": report.caveats(), "program": program });
     html(format!("fuzz {}", report.profile).trim_end(), &data, &[COMMON, include_str!("campaign.js")])
 }

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::path::Path;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use firedrill_world::HostIx;
 
@@ -65,11 +65,6 @@ pub trait Driver: Clone + Send + Sync + 'static {
     /// As [`System::files_read`].
     fn files_of_last_run() -> BTreeMap<String, String> {
         BTreeMap::new()
-    }
-
-    /// As [`Linux::files_changed_since`](crate::running::system::Linux::files_changed_since).
-    fn changed_files_of_last_run(_since: SystemTime) -> Vec<String> {
-        Vec::new()
     }
 
     /// Reads a scenario, and checks that it can be played.
@@ -221,10 +216,6 @@ impl<S: System> Driver for S {
 
     fn files_of_last_run() -> BTreeMap<String, String> {
         S::files_read()
-    }
-
-    fn changed_files_of_last_run(since: SystemTime) -> Vec<String> {
-        S::linux().map(|linux| linux.files_changed_since(since)).unwrap_or_default()
     }
 
     fn compare_calls(play: &dyn Fn()) -> Option<[String; 2]> {

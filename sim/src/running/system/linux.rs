@@ -1,7 +1,7 @@
 //! What the testbed needs from a system whose nodes are Linux programs. Only `firedrill-host` implements this, and it may change.
 
 use std::net::Ipv4Addr;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use firedrill_world::{FaultId, HostIx, Machine};
 
@@ -21,9 +21,6 @@ pub trait Linux<N: Machine, C> {
 
     /// Whether a hash of [`files_read`](super::System::files_read) is the digest of an image that can still be opened.
     fn has_image(&self, hash: &str) -> bool;
-
-    /// The files and images that the last run on this thread has read, and that were written or replaced after this time.
-    fn files_changed_since(&self, time: SystemTime) -> Vec<String>;
 
     /// Creates what acts across the nodes of a run.
     fn orchestrator(&self, scenario: &DrillSpec) -> Box<dyn Orchestrator<N>>;

@@ -144,5 +144,8 @@ fn the_addresses_that_seed_hashers_are_the_same_in_every_run() {
 
     let story = test(None).run().story;
     let line = story.into_iter().find(|entry| entry.text.starts_with("INFO 0x")).unwrap();
-    test(Some(line.text)).faults(&["clock_step"]).fuzz(0..4);
+    test(Some(line.text))
+        .scenario("oracles.off.checked = 'no fault has to have an effect'")
+        .faults(&["clock_step"])
+        .fuzz(0..4);
 }

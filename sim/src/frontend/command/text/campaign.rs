@@ -87,6 +87,7 @@ impl Display for Page<'_> {
         line("simulated", &simulated(report))?;
         line("reached", &coverage(report))?;
         report.basis.facts(report.totals.seeds).iter().try_for_each(|(label, value)| line(label, value))?;
+        report.describe_changed_files().iter().try_for_each(|warning| line("warning", warning))?;
         report.describe_cut_off().iter().try_for_each(|seeds| line("cut off", seeds))?;
         report.left_out.iter().try_for_each(|expect| line("left out", expect))?;
         if !report.left_out.is_empty() {
@@ -265,7 +266,9 @@ impl Page<'_> {
                     "no drill was played to its end".to_owned()
                 } else if report.lacks_crash_points() {
                     format!("nothing failed in {drills}, but not every crash point was tried")
-                } else if report.missed.is_empty() && report.has_complete_drill() {
+                } else if report.basis.unchecked() > 0
+                    || (report.missed.is_empty() && report.has_complete_drill())
+                {
                     let some =
                         report.gaps().map(|(_, gap)| gap.drills).fold(report.basis.unchecked(), u64::max);
                     format!(

@@ -141,6 +141,9 @@ pub(super) fn conclusion(f: &mut fmt::Formatter<'_>, played: &Played, cells: usi
         Conclusion::Pass => return writeln!(f, "  {}  {}", paint(GOOD.bold(), label), what_held(played)),
         Conclusion::Known(_) => "it fails as its file says".to_owned(),
         Conclusion::Fail(_) | Conclusion::Interrupted => headline(played),
+        Conclusion::Incomplete if played.is_known() => {
+            "only the known defect showed, but a check that the file asks for did not run".to_owned()
+        }
         Conclusion::Incomplete => "nothing failed, but a check that the file asks for did not run".to_owned(),
         Conclusion::Stale => played.why_stale(),
         Conclusion::NoVerdict => "it failed after the simulation could not do something".to_owned(),

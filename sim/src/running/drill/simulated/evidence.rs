@@ -6,6 +6,7 @@ use firedrill_world::HostIx;
 
 use super::Simulated;
 use crate::model::record::{BrokenRule, ProcessExit, identity};
+use crate::model::scenario::CHECKED;
 use crate::model::scenario::STAYS_UP;
 use crate::model::scenario::stack::{ASSERTION, CHECK, COMMAND};
 use crate::model::text::inert;
@@ -120,7 +121,15 @@ impl<S: System> Simulated<'_, S> {
                 self.judge_check(&name, Evidence::FailedCheck { has_answered, strike }, violation);
             }
             Observation::Property { name, holds, required } => {
-                self.basis.properties.note(&name, holds, required)
+                // A file that accepts checks that did not run also accepts one that ran in no drill.
+                let is_check = self
+                    .scenario
+                    .stack
+                    .iter()
+                    .flat_map(|stack| &stack.checks)
+                    .any(|check| check.name == name);
+                let is_waived = is_check && self.scenario.off.contains_key(CHECKED.name);
+                self.basis.properties.note(&name, holds, required && !is_waived);
             }
             Observation::Checked(name) => {
                 if !self.scenario.off.contains_key(name) && !self.basis.checked.contains(&name.into()) {
