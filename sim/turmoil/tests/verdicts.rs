@@ -105,8 +105,12 @@ fn the_check_that_the_setup_returns_sees_the_end_state() {
     };
     boots("").run();
     fails(&["end_state", "it boots once"], || boots("").fuzz(0..20));
-    boots("").spare("server").fuzz(0..20);
-    boots("").faults(&["partition"]).fuzz(0..5);
+
+    // Nothing is sent, so no fault of the network has an effect.
+    let waiver = "oracles.off.checked = 'no fault has to have an effect'";
+    boots(waiver).spare("server").fuzz(0..20);
+    boots(waiver).faults(&["partition"]).fuzz(0..5);
+
     let outcome = boots("[[step]]\nat = '9ms'\nkill = 'all'\n[[step]]\nat = '20ms'\nkill = 'any'").run();
     let down: Vec<_> = outcome
         .story
