@@ -44,7 +44,7 @@ def dependencies(package: Any, ours: dict[str, Path]) -> list[str]:
         if "path" in dependency:
             names.append(dependency["name"])
         elif dependency["kind"] != "build":
-            others.setdefault(dependency["name"], []).append(dependency)
+            others.setdefault(dependency["rename"] or dependency["name"], []).append(dependency)
     if gone := sorted(set(names) - set(ours)):
         raise SystemExit(f"the release has the packages {gone}, and this checkout does not")
     lines = [f"{name} = {{ path = {json.dumps(str(ours[name]))} }}" for name in sorted(set(names))]
@@ -52,7 +52,8 @@ def dependencies(package: Any, ours: dict[str, Path]) -> list[str]:
         version = json.dumps(uses[0]["req"])
         features = json.dumps(sorted({feature for use in uses for feature in use["features"]}))
         defaults = json.dumps(any(use["uses_default_features"] for use in uses))
-        lines.append(f"{name} = {{ version = {version}, features = {features}, default-features = {defaults} }}")
+        source = f"package = {json.dumps(uses[0]['name'])}, version = {version}"
+        lines.append(f"{name} = {{ {source}, features = {features}, default-features = {defaults} }}")
     return lines
 
 
