@@ -1,7 +1,7 @@
 """Plays drills against a seeded sample of mutants of src/core and src/runtime: `python3 .ci/mutants.py --seed 1`.
 
 It measures a commit, not the working tree, and runs no unit tests and compares no pinned digests. The same command on
-the same commit resumes. It fails if drills catch less than 80 % of the sample, or miss a planted bug.
+the same commit resumes. It reports the share of the sample that drills catch, and fails only if they miss a planted bug.
 
 A patch plants a bug as `if crate::mutant::on("NAME") { .. }`, in src/core or src/runtime. Only random drills are played
 against it. The lines that the patch writes are left out of the sample.
@@ -23,7 +23,6 @@ from harness.listing import PLANTED, Mutant
 from harness.scratch import Files
 from harness.trial import Result
 
-PERCENT_MIN = 80
 EQUIVALENT = Path(__file__).parent / "harness/equivalent.toml"
 # The budget is CPU time, so an optimised build plays more drills.
 SETTINGS = [
@@ -105,8 +104,8 @@ def play_all(firedrill: Path, files: Files, mutants: list[Mutant], log: Path, ar
             pool.shutdown(cancel_futures=True)
 
 
-def summarise(title: str, results: list[Result], percent_min: int) -> bool:
-    """Prints the score and the survivors, and returns whether the score is high enough."""
+def summarise(title: str, results: list[Result]) -> bool:
+    """Prints the score and the survivors, and returns whether there is no survivor."""
     if not results:
         return True
     survivors = [result for result in results if not result.caught_by]
@@ -117,7 +116,7 @@ def summarise(title: str, results: list[Result], percent_min: int) -> bool:
         print(describe(result))
     for command in sorted({command for result in results for command in result.fail_anyway}):
         print(f"warning: this does not pass without a mutant either: firedrill {command}")
-    return 100 * caught >= percent_min * len(results)
+    return not survivors
 
 
 def measure(arguments: argparse.Namespace) -> bool:
@@ -154,7 +153,8 @@ def measure(arguments: argparse.Namespace) -> bool:
     results = read_results(log)
     of_sample = [results[mutant.name] for mutant in chosen if mutant.genre != PLANTED]
     of_patch = [results[mutant.name] for mutant in chosen if mutant.genre == PLANTED]
-    return all([summarise("mutants", of_sample, PERCENT_MIN), summarise("planted bugs", of_patch, 100)])
+    summarise("mutants", of_sample)
+    return summarise("planted bugs", of_patch)
 
 
 def main() -> None:

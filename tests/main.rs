@@ -8,6 +8,7 @@ mod backends;
 mod ci;
 mod cli;
 mod common;
+mod concessions;
 mod debuggers;
 mod engines;
 mod errors;

@@ -41,6 +41,34 @@ fn what_init_writes_runs_at_once() {
 }
 
 #[test]
+#[ignore = "runs in .ci/run"]
+fn no_drill_that_init_writes_has_a_warning() {
+    let has_programs = cfg!(all(target_os = "linux", target_arch = "x86_64"));
+    let programs = has_programs.then_some((&["init", "--program", "sleep 1000"][..], "."));
+
+    for (init, drills) in [(&["init"][..], "scenarios")].into_iter().chain(programs) {
+        let folder = folder(&format!("init-warnings-{}", init.len()));
+        let run = |arguments: &[&str]| output(firedrill(arguments).current_dir(&folder));
+        ended(&run(init), 0);
+
+        let paths = fs::read_dir(folder.join(drills))
+            .expect("the folder is there")
+            .flatten()
+            .map(|entry| entry.path());
+        let files: Vec<_> = paths.filter(|path| path.extension().is_some_and(|it| it == "toml")).collect();
+        assert!(!files.is_empty());
+
+        for file in &files {
+            let file = file.to_string_lossy();
+            for command in [&["run", &file][..], &["fuzz", &file, "--seeds", "0..3"]] {
+                let annotations = out(&run(&[command, &["--format", "github"]].concat()));
+                assert!(annotations.starts_with("::notice"), "{command:?}: {annotations}");
+            }
+        }
+    }
+}
+
+#[test]
 fn init_does_not_claim_that_a_workflow_which_it_kept_runs_the_new_drills() {
     let folder = folder("init-second-workflow");
     let run = |arguments: &[&str]| out(&output(firedrill(arguments).current_dir(&folder)));

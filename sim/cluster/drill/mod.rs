@@ -27,6 +27,7 @@ mod caller;
 mod calls;
 mod clients;
 mod cluster;
+mod concessions;
 mod expect;
 mod happening;
 mod lease;

@@ -59,6 +59,15 @@ impl Cluster<'_, '_> {
             .or(owner)
             .and_then(|host| self.call(host, Operation::Core(call), CallOptions::default()));
 
+        if asked.is_none()
+            && !self.money.has_takeover
+            && self.money.hosts.len() > 1
+            && let Some(owner) = sent.or(owner)
+            && self.engine.state(owner) != HostState::Up
+        {
+            self.observer.concessions.owner_is_absent(owner);
+        }
+
         let Some(clients) = &mut self.money.clients[workload] else { return };
         if let Some(call) = asked {
             clients.asked(wish, call);

@@ -10,11 +10,13 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use firedrill::record::EventKind;
 use firedrill::scenario::Action;
 use firedrill_core::io::{Command, Event};
+use firedrill_core::issuance::event::IssuanceEvent;
 use firedrill_core::netting::machine::CallId;
 use firedrill_core::placement::Placement;
 use firedrill_core::time::Instant;
 
 use super::agreement::Agreement;
+use super::concessions::Concessions;
 use super::expect::Expectations;
 use super::happening::Lookout;
 use super::options::RunOptions;
@@ -48,6 +50,7 @@ pub(super) struct Observer<'s> {
     pub(super) timeline: Timeline<'s>,
     pub(super) agreement: Agreement,
     pub(super) takeovers: Takeovers<'s>,
+    pub(super) concessions: Concessions,
     /// The first thing an oracle found.
     pub(super) violation: Option<Violation>,
     /// Whether each host's boot has had its first step.
@@ -100,6 +103,7 @@ impl<'s> Observer<'s> {
             timeline: Timeline::new(scenario, options.timeline),
             agreement: Agreement::new(scenario),
             takeovers: Takeovers::new(scenario, options.timeline),
+            concessions: Concessions::default(),
             violation: None,
             booted: vec![false; scenario.hosts.len()],
             watermarks: vec![0; scenario.hosts.len()],
@@ -313,6 +317,9 @@ impl<'s> Observer<'s> {
         // No story tells of accepted frames, and no scenario can name them.
         for event in step.events.iter().filter(|event| !matches!(event, Event::Accepted { .. })) {
             self.takeovers.event(step, event);
+            if let Event::Issuance(IssuanceEvent::Sealed { window, .. }) = event {
+                self.concessions.sealed(step.at, step.host, *window);
+            }
             if timeline::is_told(event) {
                 self.timeline.event(step.at, step.host, event);
             }

@@ -11,6 +11,7 @@ use firedrill_core::time::micros;
 
 use super::basis::{Extent, basis};
 use super::cluster::Drill;
+use super::concessions::FinalState;
 use super::options::EngineLabel;
 use super::settle::Settled;
 use super::{stored, words};
@@ -78,6 +79,12 @@ pub(super) fn of(conductor: Drill<'_, '_>, label: EngineLabel, seed: u64, settle
     record.basis =
         basis(scenario, Extent { has_whole_nodes: engine.runs_whole_nodes(), is_deserted, is_cut_off });
     record.basis.acknowledged = record.increments + netting.as_ref().map_or(0, |netting| netting.accepted);
+
+    let has_recovered = record.recovered_us.is_some();
+    let end =
+        FinalState { scenario, engine, world: &observer.world, has_recovered, lost_movements: observer.lost };
+    observer.concessions.note_in(&mut record.basis, end);
+
     record.close_unmasked(&waivers(scenario));
 
     RecordedRun {

@@ -123,8 +123,10 @@ pub(crate) struct Model {
     calls: BTreeMap<CallNumber, InFlight>,
     /// The calls in flight by node, and payments also by key: thousands of payments can queue for a slow store.
     index: BTreeMap<(HostIx, Option<Key>), Vec<CallNumber>>,
-    /// The batch of each key that was sent in one. Clients use such a key only once.
-    batch_of: BTreeMap<Key, CallNumber>,
+    /// For each key that was sent in a batch, the first call of the batch and its own. Clients use such a key only once.
+    batch_of: BTreeMap<Key, (CallNumber, CallNumber)>,
+    /// The movements of batches that the store has never decided.
+    undecided: BTreeSet<CallNumber>,
     /// For each batch, its first movement that was answered without a decision.
     stalled_batches: BTreeMap<CallNumber, CallNumber>,
     /// Every report that was ever true. A response can arrive after a crash has undone its settlement.
@@ -349,7 +351,10 @@ impl Model {
             right.push(Ok(self.books.find_transfer(key)));
         }
 
-        self.batch_of.extend(call.index_key().1.zip(call.batch));
+        if let (Some(key), Some(batch)) = (call.index_key().1, call.batch) {
+            self.batch_of.insert(key, (batch, number));
+            self.undecided.insert(number);
+        }
 
         // Of a caller that hangs up, only payments leave a trace.
         if !call.hangs_up || call.moves_money() {
@@ -410,11 +415,23 @@ impl Model {
 
         for movement in movements {
             let key = movement.key().clone();
-            let batch = self.batch_of.get(&key).copied();
-            let verdict =
-                self.books.record(session, movement, batch.is_some_and(|batch| stalled.contains(&batch)));
-            if matches!(verdict, Verdict::Pending | Verdict::Altered(_)) {
-                stalled.extend(batch);
+            let place = self.batch_of.get(&key).copied();
+
+            // The order of a batch is the caller's, whatever order the node sends its movements in.
+            let is_held_up = place.is_some_and(|(batch, own)| {
+                stalled.contains(&batch) || self.undecided.range(batch..own).next().is_some()
+            });
+            let verdict = self.books.record(session, movement, is_held_up);
+            if let Some((batch, own)) = place {
+                match verdict {
+                    Verdict::Accepted { .. } | Verdict::Rejected(_) | Verdict::Conflict => {
+                        self.undecided.remove(&own);
+                    }
+                    Verdict::Pending | Verdict::Altered(_) => {
+                        stalled.insert(batch);
+                    }
+                    Verdict::Closed => {}
+                }
             }
 
             let result = match verdict {

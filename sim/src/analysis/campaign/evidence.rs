@@ -62,8 +62,15 @@ impl Report {
 
     /// What a pass does not cover, beside the warnings of its drills.
     pub(crate) fn caveats(&self) -> Vec<String> {
-        let left_out = self.left_out.iter().map(|expect| format!("random drills leave out the expectation `{expect}`; add in_fuzz = \"every\" or \"some\" to it"));
+        let left_out = self.forgotten_expectations().map(|expect| {
+    format!("random drills leave out the expectation `{expect}`; add in_fuzz = \"every\", \"some\" or \"none\" to it")
+});
         left_out.chain(self.describe_changed_files()).chain(self.describe_cut_off()).collect()
+    }
+
+    /// The expectations that random drills could keep, and about which the file says nothing.
+    pub(crate) fn forgotten_expectations(&self) -> impl Iterator<Item = &String> {
+        self.left_out.iter().filter(|expect| !self.left_out_on_purpose.contains(expect))
     }
 
     /// Names the files that were replaced during the campaign or its analysis, if there are any.

@@ -3,7 +3,7 @@
 use super::report::{Report, breaks};
 use crate::model::file::SourceFile;
 use crate::model::ordering::Gather;
-use crate::model::scenario::{Demands, Expect, InFuzz};
+use crate::model::scenario::{Demands, Expect, InFuzz, Moment};
 
 /// The expectations of the scenario that a campaign's drills are like, each in words and with what becomes of it.
 #[derive(Debug)]
@@ -62,6 +62,17 @@ impl<F: Clone, E: Clone> Kept<F, E> {
         let goals =
             self.of(InFuzz::Some).map(|(_, text)| text.clone()).chain(self.finds.as_deref().map(breaks));
         report.goals = goals.map(|goal| (goal, 0)).gather();
-        report.left_out = self.of(InFuzz::LeftOut).map(|(_, text)| text.clone()).collect();
+
+        for (expect, text, in_fuzz) in &self.expects {
+            // No random drill has the steps of the file, so nothing could keep such an expectation.
+            let names_step =
+                [&expect.from, &expect.until].iter().any(|moment| matches!(moment, Some(Moment::Step(_))));
+            if matches!(in_fuzz, InFuzz::LeftOut | InFuzz::LeftOutOnPurpose) {
+                report.left_out.push(text.clone());
+            }
+            if *in_fuzz == InFuzz::LeftOutOnPurpose || names_step {
+                report.left_out_on_purpose.push(text.clone());
+            }
+        }
     }
 }

@@ -99,6 +99,9 @@ pub struct Report {
     /// The expectations of the scenario that random drills do not have.
     #[serde(default)]
     pub(crate) left_out: Vec<String>,
+    /// Those of them that need no warning.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) left_out_on_purpose: Vec<String>,
     /// The seeds whose failures say nothing, as the simulation could not do something.
     #[serde(default)]
     pub(crate) void: Vec<u64>,
@@ -226,6 +229,7 @@ impl Report {
             unchecked: Unchecked::default(),
             goals: BTreeMap::new(),
             left_out: Vec::new(),
+            left_out_on_purpose: Vec::new(),
             void: Vec::new(),
             refused: None,
             storage: Storage::default(),

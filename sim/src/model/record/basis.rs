@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::concession::{Concession, GAVE_UP};
 use super::property::Properties;
 use crate::model::scenario::MEETS_WORK;
 use crate::model::text::Secrets;
@@ -40,6 +41,9 @@ pub struct Basis {
     /// The failure of `known` in `[fuzz]` that ended the run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) known: Option<String>,
+    /// The guarantees that the run did without.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) gave_up: Vec<Concession>,
 }
 
 /// A check that did not run.
@@ -106,6 +110,11 @@ impl Basis {
     /// Notes something that looks wrong, and is no evidence against the system.
     pub fn warn(&mut self, check: &str, why: String) {
         self.add(Skipped { warning: true, ..Skipped::new(check, why) });
+    }
+
+    /// Notes a guarantee that the run did without, what happened instead, and what would prevent that.
+    pub fn give_up(&mut self, guarantee: &str, instead: String, remedy: &str) {
+        self.gave_up.push(Concession { guarantee: guarantee.to_owned(), instead, remedy: remedy.to_owned() });
     }
 
     /// Notes evidence that the rule of this cause has excused.
@@ -218,10 +227,12 @@ impl Basis {
         let skipped = self.skipped.iter().filter(|it| !it.warning).map(|it| (SKIPPED, it.text()));
         let skipped = skipped.chain(self.warnings().map(|warning| (WARNING, warning)));
         let refused = self.refused_calls.iter().map(|call| ("refused", call.clone()));
+        let gave_up = self.gave_up.iter().map(|concession| (GAVE_UP, concession.text()));
         let with = self.with_setting.clone().map(|with| ("with", with));
         checked
             .into_iter()
             .chain(self.properties.facts(1))
+            .chain(gave_up)
             .chain(skipped)
             .chain(refused)
             .chain(with)
@@ -263,6 +274,9 @@ pub(crate) struct Tally {
     pub(crate) properties: Properties,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) known: BTreeMap<String, u64>,
+    /// The runs that did without each guarantee.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    gave_up: BTreeMap<String, u64>,
 }
 
 impl Tally {
@@ -272,6 +286,7 @@ impl Tally {
         self.incomplete += u64::from(basis.missed().is_some() || basis.known.is_some());
         basis.known.iter().for_each(|failure| count(&mut self.known, failure, 1));
         basis.checked.iter().for_each(|check| count(&mut self.checked, check, 1));
+        basis.gave_up.iter().for_each(|concession| count(&mut self.gave_up, &concession.general_text(), 1));
         let is_excused = basis.skipped.iter().all(|skipped| skipped.warning || !skipped.required);
         self.excused += u64::from(basis.missed().is_some() && basis.known.is_none() && is_excused);
         for skipped in &basis.skipped {
@@ -298,7 +313,14 @@ impl Tally {
         let rest =
             skipped.map(line(SKIPPED)).chain(warnings).chain(self.refused_calls.iter().map(line("refused")));
         let known = self.known.iter().map(line("known"));
-        checked.into_iter().chain(self.properties.facts(runs)).chain(known).chain(rest).collect()
+        let gave_up = self.gave_up.iter().map(line(GAVE_UP));
+        checked
+            .into_iter()
+            .chain(self.properties.facts(runs))
+            .chain(known)
+            .chain(gave_up)
+            .chain(rest)
+            .collect()
     }
 
     /// Each warning of so many runs, with its counts.
@@ -331,6 +353,7 @@ impl Tally {
         merge(&mut self.warnings, &other.warnings);
         self.properties.merge(&other.properties);
         merge(&mut self.known, &other.known);
+        merge(&mut self.gave_up, &other.gave_up);
         merge(&mut self.checked, &other.checked);
         merge(&mut self.skipped, &other.skipped);
         merge(&mut self.refused_calls, &other.refused_calls);

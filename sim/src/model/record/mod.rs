@@ -6,6 +6,7 @@
 pub mod basis;
 mod broken;
 mod client_work;
+mod concession;
 mod conclusion;
 mod event;
 mod expectation;

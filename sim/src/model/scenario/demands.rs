@@ -2,7 +2,7 @@
 //!
 //! These keys mean the same for every back end.
 
-use super::expects::{EXPECT, IN_FUZZ};
+use super::expects::{EXPECT, IN_FUZZ, IN_FUZZ_CHOICES, InFuzz};
 use super::finding::{FINDING, FindingOptions};
 use super::model::Campaign;
 use crate::model::file::{Fields, Key, Kind, Problems, Span, key, need, suggestion};
@@ -33,17 +33,6 @@ pub(super) const FINDS: Key = key(
 );
 /// The drills of a campaign of a system, unless its file says otherwise.
 pub(crate) const USUAL_SEEDS: u64 = 1_000;
-
-/// What random drills do with an expectation of their file.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum InFuzz {
-    /// They leave it out: it is about the steps of the file.
-    LeftOut,
-    /// It has to hold in each of them.
-    Every,
-    /// It is a goal: it has to hold in one of them.
-    Some,
-}
 
 /// What a file demands of the command.
 #[derive(Debug, Clone, Default)]
@@ -83,7 +72,7 @@ impl Demands {
         let told = &mut Problems::default();
         let in_fuzz = top.tables("expect", told).into_iter().map(|(span, table)| {
             let choice = Fields::open(table, EXPECT, "", span, told).choice(IN_FUZZ, told);
-            choice.map_or(InFuzz::LeftOut, |choice| [InFuzz::Every, InFuzz::Some][choice])
+            choice.map_or(InFuzz::LeftOut, |choice| IN_FUZZ_CHOICES[choice])
         });
         Self {
             in_fuzz: in_fuzz.collect(),

@@ -36,13 +36,29 @@ pub const EXPECT: &[Key] = &[
     key("sometimes", Kind::FACT, "The fact must hold at some moment of the run."),
     key(
         IN_FUZZ,
-        Kind::choice(&["every", "some"]),
+        Kind::choice(&["every", "some", "none"]),
         "Makes `fuzz FILE` check this expectation too. It must hold in \"every\" random drill, or in \
-         \"some\" drill as a goal of the campaign.",
+         \"some\" drill as a goal of the campaign. With \"none\", it is left out without a warning.",
     ),
 ];
 
 pub(super) const IN_FUZZ: &str = "in_fuzz";
+
+/// In the order of the values of that key.
+pub(super) const IN_FUZZ_CHOICES: [InFuzz; 3] = [InFuzz::Every, InFuzz::Some, InFuzz::LeftOutOnPurpose];
+
+/// What random drills do with an expectation of their file.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum InFuzz {
+    /// They leave it out, because the file does not say otherwise.
+    LeftOut,
+    /// They leave it out, because the file says so.
+    LeftOutOnPurpose,
+    /// It has to hold in each of them.
+    Every,
+    /// It is a goal: it has to hold in one of them.
+    Some,
+}
 
 /// Keys that say when; exactly one stands in an expectation.
 pub(crate) const WINDOWS: [&str; 6] = ["by", "within", "always", "never", "at_end", "sometimes"];
@@ -79,7 +95,13 @@ fn expect<S: Scene>(
     let from = fields.entry("from").and_then(|entry| moment(entry, scene, problems));
     let until = fields.entry("until").and_then(|entry| moment(entry, scene, problems));
     let names_step = [&from, &until].iter().any(|moment| matches!(moment, Some(Moment::Step(_))));
-    if let Some(entry) = fields.choice(IN_FUZZ, problems).and(fields.entry(IN_FUZZ)).filter(|_| names_step) {
+    let is_kept = fields
+        .choice(IN_FUZZ, problems)
+        .is_some_and(|choice| IN_FUZZ_CHOICES[choice] != InFuzz::LeftOutOnPurpose);
+    if is_kept
+        && names_step
+        && let Some(entry) = fields.entry(IN_FUZZ)
+    {
         problems
             .add(
                 entry.key_span,

@@ -49,11 +49,12 @@ pub use breakpoint::{Breakpoint, Trigger};
 pub(crate) use breakpoint::{LOG, earliest_with_breakpoints};
 pub use claim::{CLAIM, Claim, Wanted, claim};
 pub use clients::{CLIENTS, ClientLoad};
+pub(crate) use demands::USUAL_SEEDS;
 pub use demands::{Demands, FAILS, FUZZ};
-pub(crate) use demands::{InFuzz, USUAL_SEEDS};
 #[doc(hidden)]
 pub use dialect::Capabilities;
 pub use dialect::Dialect;
+pub(crate) use expects::InFuzz;
 pub(crate) use expects::WINDOWS;
 pub use expects::{EXPECT, expects};
 #[doc(hidden)]

@@ -7,7 +7,8 @@ use firedrill_world::{HostIx, LinkSpec};
 
 use super::breakpoint::{Breakpoint, Trigger};
 use super::clients::ClientLoad;
-use super::demands::{Demands, InFuzz};
+use super::demands::Demands;
+use super::expects::InFuzz;
 use super::finding::{FindingOptions, Variant};
 use super::fuzz_options::FuzzOptions;
 use super::model::{Campaign, Expect, Host, Start, Step};

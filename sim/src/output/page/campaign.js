@@ -149,6 +149,7 @@ document.body.append(make("main", {},
   make("div", { class: "facts" }, facts.map(([name, value]) => make("span", {}, `${name} `, make("b", {}, value)))),
   caveats.map((caveat) => make("p", { class: "about" }, `Warning: ${caveat}`)),
   survivalTable(), seedRow(), findings.map(failureCard), properties(),
+  make("div", { id: "gave-up" }, coverage("Guarantees that drills did without", "number of drills", report.basis.gave_up ?? {})),
   make("div", { id: "warnings" }, coverage("Warnings and skipped checks", "number of drills", report.basis.skipped)),
   make("div", { class: "columns" }, goalList()),
   // The table says more about programs than these counts do.

@@ -90,7 +90,7 @@ impl Display for Page<'_> {
         report.describe_changed_files().iter().try_for_each(|warning| line("warning", warning))?;
         report.describe_cut_off().iter().try_for_each(|seeds| line("cut off", seeds))?;
         report.left_out.iter().try_for_each(|expect| line("left out", expect))?;
-        if !report.left_out.is_empty() {
+        if report.forgotten_expectations().next().is_some() {
             line("", "to keep an expectation that names no step, add in_fuzz = \"every\" or \"some\" to it")?;
         }
         // Of several shards, the one that is furthest from quiet.
