@@ -46,9 +46,13 @@ fn a_guarantee_is_named_exactly_if_the_run_did_without_it() {
         (&catches_up, OUTAGE.to_owned(), &[]),
         (COUNTERS, format!("step = [{{ at = '2s', isolate = 'a' }}, {kill}]"), &["exact counters"]),
         (COUNTERS, "step = [{ at = '3s', stop = 'a' }]".to_owned(), &[]),
-        (PAYMENTS, format!("step = [{kill}]"), &["every session settles", "payments while a node is away"]),
+        (
+            PAYMENTS,
+            format!("step = [{kill}]"),
+            &["settlement of every session", "payments while a node is away"],
+        ),
         (&swept, format!("step = [{{ at = '0s', takeover = true }}, {kill}]"), &[]),
-        (PAYMENTS, format!("step = [{unsynced}]"), &["accepted payments last"]),
+        (PAYMENTS, format!("step = [{unsynced}]"), &["durable payments"]),
     ];
     for (cluster, steps, expected) in rows {
         assert_eq!(guarantees("gave-up", &format!("{cluster}\n{steps}")), expected, "{cluster}\n{steps}");

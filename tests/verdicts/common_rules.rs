@@ -74,10 +74,10 @@ fn replaced_during_campaign(stack: &Stack, options: &str) -> String {
         while !has_finding() && !campaign.is_finished() {
             std::thread::yield_now();
         }
-        fs::write(stack.0.join("fixed.sh"), "exec sleep 1000").unwrap();
-        fs::rename(stack.0.join("fixed.sh"), stack.0.join("db.sh")).unwrap();
+        fs::write(stack.0.join("fixed.sh"), "exec sleep 1000").expect("the folder can be written");
+        fs::rename(stack.0.join("fixed.sh"), stack.0.join("db.sh")).expect("the folder can be written");
 
-        let (code, out, err) = campaign.join().unwrap();
+        let (code, out, err) = campaign.join().expect("the campaign ends");
         assert_eq!(code, 1, "{out}{err}");
         out
     })

@@ -97,10 +97,11 @@ impl Concessions {
             );
         }
         if end.lost_movements > 0 {
-            let instead = format!("a crash of the store lost {} of them", count(end.lost_movements));
+            let instead =
+                format!("a crash of the store lost {} that it had accepted", count(end.lost_movements));
             let remedy =
                 "a database that syncs before it answers, with `synchronous_standby_names`, prevents that";
-            basis.give_up("accepted payments last", instead, remedy);
+            basis.give_up("durable payments", instead, remedy);
         }
     }
 
@@ -203,6 +204,6 @@ fn note_orphans(basis: &mut Basis, end: FinalState<'_>) {
     });
     if orphans > 0 {
         let instead = format!("nodes that are down left {} unsettled", say::counted(orphans, "session"));
-        basis.give_up("every session settles", instead, "`sweep.settle_older_than_ms` prevents that");
+        basis.give_up("settlement of every session", instead, "`sweep.settle_older_than_ms` prevents that");
     }
 }

@@ -222,7 +222,7 @@ fn compare(one: Run<'_>, other: Run<'_>, names: &[String]) -> Option<Difference>
     });
     let differs =
         fault.is_some() || event.is_some() || one.digest != other.digest || one.failure != other.failure;
-    differs.then(|| Difference {
+    differs.then_some(Difference {
         fault,
         event,
         failures: (one.failure, other.failure),

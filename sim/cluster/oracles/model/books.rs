@@ -271,7 +271,7 @@ impl Books {
         }
     }
 
-    fn open(&mut self, id: &SessionId, scope: &Scope) {
+    pub(super) fn open(&mut self, id: &SessionId, scope: &Scope) {
         if self.sessions.contains_key(id) {
             return;
         }

@@ -499,3 +499,52 @@ impl Model {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use firedrill_core::netting::movement::Leg;
+    use firedrill_core::netting::names::{Account, Currency, Scope};
+
+    use super::*;
+
+    /// Whether the model lets the second movement of a batch be accepted, if the node sends these movements one by one.
+    fn accepts_second(sent: &[usize]) -> bool {
+        let (host, scope) = (HostIx(0), Scope::new("s0").unwrap());
+        let session = SessionId::of(&scope, 0, 1);
+        let leg = |account, minor| Leg {
+            account: Account::new(account).unwrap(),
+            currency: Currency::new("EUR").unwrap(),
+            minor,
+        };
+        let deposit = |key| {
+            Movement::new(Key::new(key).unwrap(), vec![leg("external:bank", -1), leg("wallet:0", 1)]).unwrap()
+        };
+        let batch = [deposit("first"), deposit("second")];
+
+        let mut model = Model::new(1, false);
+        model.books.open(&session, &scope);
+        for (number, movement) in (0..).zip(&batch) {
+            let operation = Operation::Core(Call::Record(scope.clone(), movement.clone()));
+            let call = Invocation {
+                host,
+                at: Instant::ZERO,
+                operation,
+                batch: Some(CallNumber(0)),
+                hangs_up: false,
+                returns: None,
+            };
+            model.begin(CallNumber(number), call);
+        }
+
+        for index in sent {
+            model.record(Some(host), &session, &batch[*index..=*index]);
+        }
+        model.calls[&CallNumber(1)].right.iter().any(Result::is_ok)
+    }
+
+    #[test]
+    fn a_movement_may_not_be_decided_before_an_earlier_one_of_its_batch() {
+        assert!(accepts_second(&[0, 1]));
+        assert!(!accepts_second(&[1, 0]));
+    }
+}

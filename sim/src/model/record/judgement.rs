@@ -82,9 +82,11 @@ impl Record {
             Some(_) => FailureKind::Safety,
             None => FailureKind::Expectation,
         };
-        match self.verdict(&waivers, false) {
-            Verdict::Incomplete if self.is_stale() => Conclusion::Stale,
-            verdict => Conclusion::new(verdict, kind),
+        let verdict = self.verdict(&waivers, false);
+        if verdict == Verdict::Incomplete && self.is_stale() {
+            Conclusion::Stale
+        } else {
+            Conclusion::new(verdict, kind)
         }
     }
 
