@@ -1,6 +1,6 @@
 //! Fuzzing: drills drawn from seeds, each judged by every oracle, and campaigns of many drills.
 //!
-//! A [`Profile`] draws a [`Scenario`] from a seed for a [`Venue`] (engine and wire, drawn from the same seed by a [`Mix`]).
+//! A [`Profile`] draws a [`Scenario`](crate::scenario::Scenario) from a seed for a [`Venue`] (engine and wire, drawn from the same seed by a [`Mix`]).
 //! [`try_seed`] plays it, and `firedrill fuzz` plays many.
 //!
 //! The result is an ordinary scenario: a failure is written as a file, and can be replayed after the generator has

@@ -2,11 +2,11 @@
 //!
 //! An [`Oracle`] is one invariant of the spec in one file, in the folder of its subsystem: `node`, `gossip`, `counters`, `issuance` or
 //! `netting`. The reference model of the API is in `model`. [`Oracles`] holds them all, and shows each handled input to those that
-//! [watch for it](When). Shared data is kept once: [`World`] is the truth as the harness knows it, [`Tracker`] is what the steps
+//! [watch for it](When). Shared data is kept once: [`World`] is the truth as the harness knows it, [`Tracker`](tracker::Tracker) is what the steps
 //! showed.
 //!
 //! Order of calls: inform [`World`] first (a boot, a fault, a node down), then show the step with [`Oracles::after`]. At the end
-//! [`Oracles::at_end`] checks every running node once more, in full, and evaluates the liveness oracles. The first [`Violation`]
+//! [`Oracles::at_end`] checks every running node once more, in full, and evaluates the liveness oracles. The first [`Violation`](crate::outcome::Violation)
 //! ends a run.
 //!
 //! Absent: expectations of a scenario (the drill has those), and any time limit that the spec does not set. A panic is

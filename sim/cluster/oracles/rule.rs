@@ -30,7 +30,7 @@ pub struct Rule {
 pub enum When {
     /// Every step. The oracle has a quick test that is inlined, and keeps the rest out of line.
     Always,
-    /// Steps with [news](Changed::news).
+    /// Steps with [news](crate::truth::look::Changed::news).
     News,
     /// Steps with news, and those that took a command or sent something.
     Active,

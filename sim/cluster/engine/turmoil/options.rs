@@ -10,7 +10,7 @@ pub struct TurmoilOptions {
     pub tick_ms: u64,
     /// What the cluster lacks, if anything.
     pub sabotage: Option<&'static Sabotage>,
-    /// Keep frames as they are sent. Without it [`Fault::Replay`] finds nothing.
+    /// Keep frames as they are sent. Without it [`Fault::Replay`](crate::engine::Fault::Replay) finds nothing.
     pub keep_frames: bool,
 }
 
