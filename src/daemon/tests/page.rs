@@ -53,10 +53,16 @@ struct Walk {
 impl Walk {
     /// Does what a section says.
     fn through(heading: &str, name: &str) -> Self {
+        // In two passes, because a free port such as 30010 begins with one of the page.
+        let ports = [3000, 3001, 7946];
         let mut page = PAGE.to_owned();
-        for port in [3000, 3001, 7946] {
-            page = page.replace(&format!(":{port}"), &format!(":{}", support::free_addr().port()));
+        for port in ports {
+            page = page.replace(&format!(":{port}"), &format!(":<{port}>"));
         }
+        for port in ports {
+            page = page.replace(&format!("<{port}>"), &support::free_addr().port().to_string());
+        }
+
         let mut walk = Self { dir: support::scratch(name), nodes: Vec::new(), compared: 0 };
         let section: Vec<_> = blocks(&page).into_iter().filter(|block| block.heading == heading).collect();
         assert!(!section.is_empty(), "the page has no {heading:?}");
