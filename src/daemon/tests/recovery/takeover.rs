@@ -227,6 +227,8 @@ fn a_node_that_publishes_a_wrong_address_is_removed_although_its_gossip_works() 
     let c = at(a.admin);
     shows(&a, "nodes", &["a", "b", "c"]);
     shows(&a, "nodes", &["a", "b"]);
+    // The reports can precede the removal, which c reads only with its next heartbeat.
+    shows(&c, "nodes", &["a", "b"]);
     shows(&c, "unreachable", &["a", "b"]);
     assert_eq!(a.ids(), ["a", "b", "c"]);
     for probe in ["/health/commit", "/health/ready"] {
