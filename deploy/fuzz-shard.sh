@@ -4,7 +4,7 @@
 #   JOB_COMPLETION_INDEX  which shard, from 0; Kubernetes sets it
 #   FIREDRILL_SHARDS      of how many
 #   FIREDRILL_FILE        the scenario that drills are like, of any back end
-#   FIREDRILL_PROFILE     without a file: the cluster's    [all with FIREDRILL_FAULTS, else gossip]
+#   FIREDRILL_PROFILE     the cluster's; with a file, only promises    [promises, or none with a file]
 #   FIREDRILL_ENGINE      event, turmoil or mix            [the file's, else mix]
 #   FIREDRILL_FAULTS      only these, as partition,kill    [the usual ones]
 #   FIREDRILL_SEEDS       all seeds of the campaign        [0..1000000]
@@ -22,16 +22,16 @@ set -u
 folder="${FIREDRILL_RESULTS:-/results}/$JOB_COMPLETION_INDEX"
 mkdir -p "$folder/found" || exit 70
 
-if [ -n "${FIREDRILL_FILE:-}" ]; then
-  drills=$FIREDRILL_FILE
-elif [ -n "${FIREDRILL_FAULTS:-}" ]; then
-  drills=--profile=${FIREDRILL_PROFILE:-all}
+if [ -z "${FIREDRILL_FILE:-}" ]; then
+  set -- "--profile=${FIREDRILL_PROFILE:-promises}"
+elif [ "${FIREDRILL_PROFILE:-}" = promises ]; then
+  set -- "$FIREDRILL_FILE" --profile=promises
 else
-  drills=--profile=${FIREDRILL_PROFILE:-gossip}
+  set -- "$FIREDRILL_FILE"
 fi
 
 # Only the built-in cluster has engines, so a flag is passed only if its variable is set.
-set -- "$drills" ${FIREDRILL_ENGINE:+"--engine=$FIREDRILL_ENGINE"} ${FIREDRILL_FAULTS:+"--faults=$FIREDRILL_FAULTS"}
+set -- "$@" ${FIREDRILL_ENGINE:+"--engine=$FIREDRILL_ENGINE"} ${FIREDRILL_FAULTS:+"--faults=$FIREDRILL_FAULTS"}
 
 # A report that was cut off must not pass for one: it gets its name when it is whole.
 firedrill fuzz "$@" --shard auto --seeds "${FIREDRILL_SEEDS:-0..1000000}" \

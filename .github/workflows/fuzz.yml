@@ -9,7 +9,7 @@ on:
       profile:
         description: Which drills are drawn
         type: choice
-        options: [all of them, gossip, issuance, fencing, netting, all, takeover]
+        options: [all of them, gossip, issuance, fencing, netting, all, takeover, promises]
         default: all of them
       seeds:
         description: Seeds to play, such as 0..100000; empty to derive them from the commit
@@ -48,7 +48,7 @@ jobs:
           PROFILE: ${{ inputs.profile || 'all of them' }}
         run: |
           case "$PROFILE" in
-            "all of them") profiles='["gossip", "issuance", "fencing", "netting", "all", "takeover"]' ;;
+            "all of them") profiles='["gossip", "issuance", "fencing", "netting", "all", "takeover", "promises"]' ;;
             *) profiles="[\"$PROFILE\"]" ;;
           esac
           {

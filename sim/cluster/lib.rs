@@ -39,6 +39,7 @@ pub mod fuzz;
 mod memo;
 pub mod oracles;
 pub mod outcome;
+mod planning;
 pub mod report;
 pub mod sabotage;
 pub mod scenario;

@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use std::fs;
 
 use firedrill_core::config::{SECTIONS, all_keys_of};
-use firedrill_drills::oracles::RULES;
+use firedrill_drills::oracles::{RULES, promises_page};
 use firedrill_drills::scenario::catalog::{self, FactName, Form, Key, Kind, Verb};
 
 const SCENARIO: &str = "docs/reference/scenario.md";
@@ -208,6 +208,11 @@ fn configuration() -> String {
 #[test]
 fn the_reference_of_the_configuration_is_the_one_the_code_makes() {
     compare(CONFIGURATION, &configuration());
+}
+
+#[test]
+fn the_reference_of_the_promises_is_the_one_the_code_makes() {
+    compare("docs/cluster/promises.md", &promises_page());
 }
 
 #[test]

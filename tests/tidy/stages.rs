@@ -31,9 +31,9 @@ const CLUSTER: Package = Package {
     folder: "sim/cluster/",
     stages: &[
         ("", "convert memo scenario"),
-        ("", "sabotage engine"),
+        ("", "planning sabotage engine"),
         ("", "truth"),
-        ("oracles", "subsystem rule node gossip counters issuance netting model set all"),
+        ("oracles", "subsystem rule node gossip counters issuance netting model promises set all"),
         ("", "outcome digest drill"),
         ("", "explain report why shrink fuzz"),
         ("", "artifact backend compat"),

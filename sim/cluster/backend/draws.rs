@@ -17,14 +17,21 @@ use crate::fuzz::calls::keep_calls;
 use crate::fuzz::chosen::Choice;
 use crate::fuzz::coverage::Coverage;
 use crate::fuzz::profile::Drill;
+use crate::fuzz::rotation::{self, Turn};
 use crate::fuzz::steer::{self, Plan};
 use crate::fuzz::trial::{options, tested};
 use crate::fuzz::{EngineMix, Mix, PROFILES, Venue, WireMix};
+use crate::oracles::all::subsystem_of;
+use crate::oracles::model;
+use crate::oracles::promises::table::promises;
 use crate::sabotage;
 use crate::scenario::catalog::verbs;
 use crate::scenario::model::{EventPattern, Fact, Step};
 use crate::scenario::{Document, Scenario, faults};
 use crate::shrink::settled;
+use firedrill::campaign::PromiseResult;
+use firedrill::record::Record;
+use std::time::Duration;
 
 pub(crate) struct RandomDrills {
     plan: Plan,
@@ -67,10 +74,51 @@ impl RandomDrills {
         RunOptions { tick_ms: self.tick_ms, ..options(drill, venue, self.plan.sabotage) }
     }
 
+    fn planned_venue(&self, seed: u64) -> Venue {
+        self.plan.profile.venue(seed, self.plan.mix)
+    }
+
+    fn checks_promises(&self) -> bool {
+        self.plan.profile.name() == rotation::NAME
+    }
+
+    /// The drill that the profile `promises` plays with the settings of a file. None if the seed is left to the file's own cluster.
+    fn rotation_drill(&self, like: &Scenario, seed: u64, venue: Venue) -> Option<Scenario> {
+        if !self.checks_promises() {
+            return None;
+        }
+
+        let drill = match rotation::turn(seed).0 {
+            Turn::Promise(_) => rotation::promise_drill(seed, venue, Some(like))?,
+            Turn::Medley if suits_turmoil(like) && like.oracles_off.is_empty() && like.hosts.len() > 1 => {
+                rotation::medley(like, seed, venue)
+            }
+            Turn::Medley | Turn::Profile(_) => return None,
+        };
+        let is_chosen = self.choice.as_ref().is_none_or(|choice| choice.allows(&drill.steps));
+        (is_chosen && (venue != Venue::Fast || !drill.needs_full())).then_some(drill)
+    }
+
     /// Who draws them.
     pub(crate) fn profile(&self) -> String {
         self.like.as_ref().map_or(self.plan.profile.name(), |like| &like.name).to_owned()
     }
+}
+
+/// Turmoil takes fewer hosts, and is too slow for a long drill.
+fn suits_turmoil(like: &Scenario) -> bool {
+    like.hosts.len() <= 8 && like.time_limit <= Duration::from_mins(10) && !like.same_millisecond
+}
+
+/// The promise that a failed drill was drawn for, if an invariant of that part of the node judges it.
+fn broken_promise(seed: u64, drill: &Scenario, record: &Record) -> Option<PromiseResult> {
+    let Turn::Promise(promise) = rotation::turn(seed).0 else { return None };
+    let rule = record.violation.as_ref()?.oracle;
+
+    let is_of_its_part = rule == model::RULE.name || subsystem_of(rule) == Some(promise.needs.subsystem);
+    let is_its_drill = drill.name == format!("{}-{seed}", rotation::NAME);
+    (promise.is_left_to_invariant() && is_of_its_part && is_its_drill)
+        .then_some(PromiseResult::broken(promise.name))
 }
 
 fn usual_steps(like: &Scenario, seed: u64) -> Vec<Step> {
@@ -91,23 +139,28 @@ impl Drills for RandomDrills {
     fn draw(&self, seed: u64) -> Drill {
         let Some(like) = &self.like else {
             return match &self.choice {
-                Some(choice) => choice.of_profile(self.plan.profile, seed, self.plan.mix.venue(seed)),
+                Some(choice) => choice.of_profile(self.plan.profile, seed, self.planned_venue(seed)),
                 None => self.plan.draw(seed),
             };
         };
 
+        let planned_venue = self.planned_venue(seed);
+        if let Some(drill) = self.rotation_drill(like, seed, planned_venue) {
+            return (drill, planned_venue);
+        }
+
         let steps = match &self.choice {
-            Some(choice) => choice.steps(like, seed, self.plan.mix.venue(seed)),
+            Some(choice) => choice.steps(like, seed, planned_venue),
             None => usual_steps(like, seed),
         };
         let (name, about) = (format!("seed-{seed}"), format!("Drawn from seed {seed}."));
         let mut drawn = Scenario { name, about, seed, steps, expects: self.kept.every(), ..like.clone() };
         keep_calls(&mut drawn, like);
         let drawn = settled(drawn.clone()).unwrap_or(drawn);
-        let venue = match self.plan.mix.venue(seed) {
+        let venue = match planned_venue {
             Venue::Turmoil if self.plan.mix.engine == EngineMix::Turmoil => Venue::Turmoil,
+            Venue::Turmoil if self.checks_promises() && suits_turmoil(like) => Venue::Turmoil,
             _ if drawn.needs_full() => Venue::Full,
-            // Turmoil takes fewer hosts, and is too slow for a long drill.
             Venue::Turmoil => Venue::Full,
             venue @ (Venue::Fast | Venue::Full) => venue,
         };
@@ -154,12 +207,15 @@ impl Draws for RandomDrills {
             .as_ref()
             .map(|_| Scenario { expects: self.kept.with_goals(&drill.expects), ..drill.clone() });
         let options = RunOptions { cancel: Some(stop.flag()), ..self.run_options(drill, *venue) };
-        let RecordedRun { mut record, reach, .. } =
+        let RecordedRun { mut record, reach, mut promises, .. } =
             play(with_goals.as_ref().unwrap_or(drill), &options, None).map_err(halt)?;
 
         // A missed goal must neither fail the drill nor outrank a violation of liveness.
         let goals = self.kept.take_goals(&mut record.expectations, Expectation::has_held);
-        if record.violation.is_none() && !reach.effective.iter().any(|verb| faults::is_fault(verb)) {
+        // Some promises are about a healthy cluster, or about a fault that a correct node does not notice.
+        let has_kept_its_promise = matches!(rotation::turn(seed).0, Turn::Promise(promise) if promises.iter().any(|kept| kept.name == promise.name));
+        let has_effect = reach.effective.iter().any(|verb| faults::is_fault(verb));
+        if record.violation.is_none() && !has_effect && !(self.checks_promises() && has_kept_its_promise) {
             record.basis.miss_faults();
         }
         record.close_unmasked(&waivers(drill));
@@ -167,6 +223,8 @@ impl Draws for RandomDrills {
         let own = tested(seed, *venue, drill, &record, reach);
         let mut tested = own.shared();
         tested.goals = goals;
+        promises.extend(broken_promise(seed, drill, &record));
+        tested.promises = promises;
         tested.reached = for_corpus.then(|| own.reached()).flatten();
 
         tested.judge(&self.options, record, waivers(drill));
@@ -198,7 +256,7 @@ impl Draws for RandomDrills {
     }
 
     fn venue(&self, seed: u64) -> &'static str {
-        self.plan.mix.venue(seed).key()
+        self.planned_venue(seed).key()
     }
 }
 
@@ -206,6 +264,10 @@ impl Draws for RandomDrills {
 pub(crate) fn blank_report(plan: &Plan) -> shared::Report {
     let mut report = shared::Report::new("cluster", plan.profile.name(), convert(&Coverage::new()));
     (report.mix, report.sabotage) = (convert(&plan.mix), plan.sabotage.map(|row| row.guard.to_owned()));
+
+    if plan.profile.name() == rotation::NAME {
+        promises().for_each(|promise| report.promises.list(promise.name, promise.claim, promise.source));
+    }
     report
 }
 
@@ -215,9 +277,17 @@ pub(crate) fn terms(report: &shared::Report) -> Terms {
     // The goals of a profile need all of its faults.
     let has_goals = report.like.is_none() && report.faults.is_empty();
     let profile = PROFILES.iter().find(|profile| profile.name() == report.profile && has_goals);
+    let has_promises = !report.promises.is_empty();
     let word = |word: serde_json::Value| word.as_str().map(str::to_owned);
     let flags = [
-        ("profile", report.like.is_none().then(|| report.profile.clone())),
+        (
+            "profile",
+            if has_promises {
+                Some(rotation::NAME.to_owned())
+            } else {
+                report.like.is_none().then(|| report.profile.clone())
+            },
+        ),
         // A file may name another engine.
         (
             "engine",
@@ -231,9 +301,15 @@ pub(crate) fn terms(report: &shared::Report) -> Terms {
         (Venue::Full, "the event engine with real bytes", " --wire full"),
         (Venue::Turmoil, "turmoil", " --engine turmoil"),
     ];
+    let mut goals = convert::<Coverage>(&report.coverage)
+        .goals(profile.map(|it| it.sometimes()).unwrap_or_default(), mix);
+    if has_promises && has_goals {
+        let possible = promises().filter(|promise| rotation::can_try(promise, mix));
+        goals.extend(possible.map(|promise| (promise.name, report.promises.tried(promise.name))));
+    }
+
     Terms {
-        goals: convert::<Coverage>(&report.coverage)
-            .goals(profile.map(|it| it.sometimes()).unwrap_or_default(), mix),
+        goals,
         flags: flags.into_iter().filter_map(|(flag, value)| Some(format!(" --{flag} {}", value?))).collect(),
         venues: venues.map(|(venue, name, flags)| (venue.key().to_owned(), (name, flags))).into(),
         beyond_any_drill: report.sabotage.as_deref().and_then(sabotage::find).and_then(|row| row.uncaught),

@@ -28,6 +28,7 @@ const RUN: &str = "\
   firedrill run drill.toml --sabotage all                 which guard prevents this incident?";
 const FUZZ: &str = "\
   firedrill fuzz                                      2,000 seeds on all cores: a few seconds
+  firedrill fuzz --profile promises --budget 5min     every promise of the cluster, for CI
   firedrill fuzz --seeds 4711 --engine event          one seed again
   firedrill fuzz --profile all --faults partition     only partitions, with failover and netting
   firedrill fuzz --engine turmoil                     against the production network code
@@ -83,10 +84,9 @@ pub(super) fn extend(cli: Command) -> Command {
             flag(
                 "profile",
                 "PROFILE",
-                "Kind of drills to generate [default: gossip; with --sabotage, a kind that exercises that rule]",
+                "Kind of drills to generate; `promises` has all kinds, and also takes a file [default: gossip; with --sabotage, a kind that exercises that rule]",
             )
-            .value_parser(PossibleValuesParser::new(PROFILES.iter().map(|profile| profile.name())))
-            .conflicts_with_all(["file", "like"]),
+            .value_parser(PossibleValuesParser::new(PROFILES.iter().map(|profile| profile.name()))),
             guard("NAME|all", or_all, Some("all")),
             flag("engine", "ENGINE", "The engines to use [default: the file's, else mix]")
                 .value_parser(choice(&ENGINES, Some("Mostly the event engine, one seed in 500 on turmoil"))),

@@ -20,6 +20,7 @@ use crate::artifact::Artifact;
 use crate::drill::RunOptions;
 use crate::fuzz::EngineMix;
 use crate::fuzz::chosen::{Choice, repertoire};
+use crate::fuzz::rotation;
 use crate::fuzz::steer::{self, Corpus, Plan, profile_of};
 use crate::oracles::RULES;
 use crate::scenario::Document;
@@ -184,6 +185,18 @@ fn draws(request: &Request<'_>, err: &mut dyn Write) -> Result<RandomDrills, Hal
     }
 
     let profile = flags::profile(settings);
+    let is_named = settings.contains_key("profile");
+    if like.is_some() && is_named && profile.name() != rotation::NAME {
+        let name = profile.name();
+        return Err(format!("--profile {name} draws its own clusters, so it cannot be used with a file: leave out one of them, or use --profile promises").into());
+    }
+    if like.is_none() && !is_named && sabotage.is_none() {
+        writeln!(
+            err,
+            "note: this tests only gossip; --profile promises checks every promise of the cluster"
+        )?;
+    }
+
     let plan = Plan {
         profile,
         mix,

@@ -8,12 +8,13 @@ use firedrill::terminal::style::{ASKED, FAINT, STRONG, paint};
 use firedrill::terminal::wrap::{hanging, padded, width};
 
 use crate::oracles::RULES;
+use crate::oracles::promises::table;
 use crate::sabotage::SABOTAGE;
 use crate::scenario::catalog::{
     EXPECT, FACTS, Key, MESSAGES, SYMBOLS, events, needs_bytes, verbs as all_verbs,
 };
 
-pub(super) const LISTINGS: [Listing; 4] = [
+pub(super) const LISTINGS: [Listing; 5] = [
     Listing { name: "verbs", about: "What a step can do, on which engine, and to which nodes", write: verbs },
     Listing {
         name: "facts",
@@ -24,6 +25,11 @@ pub(super) const LISTINGS: [Listing; 4] = [
         name: "oracles",
         about: "The invariants that are checked, each with its source",
         write: oracles,
+    },
+    Listing {
+        name: "promises",
+        about: "What the cluster promises, each with its deadline and its source",
+        write: promises,
     },
     Listing {
         name: "sabotages",
@@ -125,6 +131,20 @@ fn oracles(out: &mut dyn Write) -> io::Result<()> {
         writeln!(out, "    {}", paint(FAINT, hanging(&source, 4, cells)))?;
     }
     Ok(())
+}
+
+fn promises(out: &mut dyn Write) -> io::Result<()> {
+    let cells = terminal::cells();
+    for promise in table::promises() {
+        writeln!(out, "  {}", paint(STRONG, promise.name))?;
+        writeln!(out, "    {}", hanging(promise.claim, 4, cells))?;
+        let source = format!("{}; {}", promise.deadline(), promise.source);
+        writeln!(out, "    {}", paint(FAINT, hanging(&source, 4, cells)))?;
+    }
+    writeln!(
+        out,
+        "\ndocs/cluster/promises.md explains the symbols, and `firedrill fuzz --profile promises` checks all of these."
+    )
 }
 
 fn sabotages(out: &mut dyn Write) -> io::Result<()> {

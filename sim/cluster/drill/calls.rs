@@ -15,6 +15,7 @@ use firedrill_runtime::node::{CallError, Cursor, StatementQuery};
 
 use super::cluster::Cluster;
 use super::observer::Observer;
+use super::witness::Called;
 use super::words;
 use crate::engine::api::{CallNumber, ClientAction, Observation, Operation, Reply, Response};
 use crate::engine::{Cause, Flow, HostState, Step, call_words};
@@ -81,7 +82,11 @@ impl Observer<'_> {
             self.calls.shared_list = commit.after.roster.list.as_ref().map(|list| list.placement.clone());
         }
 
+        if let (Some(witness), Observation::Response(number, response)) = (self.witness(), &observation) {
+            witness.answered(at, *number, response);
+        }
         self.judge(|model, world| model.observe(world, at, host, &observation));
+        self.monitor(|monitor, world| monitor.observe(world, at, host, &observation));
 
         if let Observation::Ready(is_ready) = observation {
             self.expectations.readiness(host, at, is_ready);
@@ -156,8 +161,16 @@ impl Cluster<'_, '_> {
         batch: Option<CallNumber>,
         options: CallOptions<'_>,
     ) -> CallNumber {
+        let at = self.engine.now();
+        let number = CallNumber(self.observer.calls.next_number);
+        if let Some(witness) = self.observer.witness() {
+            witness.called(at, host, Called { number, batch, operation });
+        }
+
+        let awaits = (batch.is_none() && !options.hangs_up).then_some(number);
+        self.observer.monitor(|monitor, world| monitor.called(world, at, host, operation, awaits));
+
         let calls = &mut self.observer.calls;
-        let number = CallNumber(calls.next_number);
         calls.next_number += 1;
 
         if options.is_narrated && !options.hangs_up && self.observer.timeline.is_on() {
@@ -165,7 +178,6 @@ impl Cluster<'_, '_> {
         }
         if let Some(model) = &mut calls.model {
             let returns = options.returns.map(str::to_owned);
-            let at = self.engine.now();
             model.begin(
                 number,
                 Invocation {

@@ -15,6 +15,7 @@ use firedrill_world::{Rng, Seed};
 
 use super::applied::{By, Log};
 use super::caller::Caller;
+use super::explorer::Explorer;
 use super::lease::{Line, names_the_line};
 use super::money_state::Money;
 use super::observer::Observer;
@@ -60,6 +61,7 @@ pub(super) struct Cluster<'e, 's> {
     /// What the drill has to do with money.
     pub(super) money: Money,
     pub(super) caller: Caller,
+    pub(super) explorer: Explorer,
     /// What was applied, where it is asked for.
     pub(super) log: Log,
 }
@@ -89,7 +91,8 @@ impl<'e, 's> Cluster<'e, 's> {
             applied: 0,
             increments: 0,
             money: Money::new(scenario, seed),
-            caller: Caller::new(scenario, seed),
+            caller: Caller::new(seed),
+            explorer: Explorer::new(scenario, seed),
             log,
         }
     }
@@ -309,7 +312,10 @@ impl Levers for Cluster<'_, '_> {
         Trace::Fault(self.strike(&fault))
     }
 
-    fn own(&mut self, action: &Action, token: Token, _agenda: &mut Agenda<Due>) -> Vec<Trace> {
+    fn own(&mut self, action: &Action, token: Token, agenda: &mut Agenda<Due>) -> Vec<Trace> {
+        if action.is("burst") {
+            return vec![Trace::Acted(self.burst(&action.args, agenda))];
+        }
         self.act(action, token)
     }
 
@@ -338,6 +344,7 @@ impl Levers for Cluster<'_, '_> {
                 }
             }
             Due::Tick(workload) => self.tick(workload, agenda),
+            Due::Burst(workload) => self.transfer(workload, agenda),
             Due::List(host) => self.hand_list(host, agenda),
             Due::LookUp(host) => self.look_up_seeds(host, agenda),
             Due::ListForClients => self.money.tell_clients(),

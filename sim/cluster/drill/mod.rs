@@ -29,6 +29,7 @@ mod clients;
 mod cluster;
 mod concessions;
 mod expect;
+mod explorer;
 mod happening;
 mod lease;
 mod money;
@@ -65,6 +66,8 @@ pub use self::options::{EngineLabel, RunError, RunOptions};
 pub(crate) use self::record::{RecordedRun, input_cost_us, waivers};
 use self::settle::Settled;
 use self::standing::Order;
+#[doc(hidden)]
+pub use self::witness::Called;
 pub use self::witness::{Failed, Gone, Witness};
 use crate::digest::Digest;
 use crate::engine::event::{EventEngine, EventOptions};
@@ -72,6 +75,8 @@ use crate::engine::turmoil::{TurmoilEngine, TurmoilOptions};
 use crate::engine::{Engine, clocks};
 use crate::oracles::Oracles;
 use crate::oracles::node::no_alarm;
+use crate::oracles::promises::monitor::Monitor;
+use crate::oracles::promises::settings::Platform;
 use crate::outcome::{Outcome, Violation};
 use crate::scenario::Scenario;
 use crate::scenario::engines::{EngineKind, Wire};
@@ -187,8 +192,11 @@ fn conduct_before<'s>(
     let digest = if options.keep_trail { Digest::with_trail() } else { Digest::new() };
     let witness_follows = witness.as_ref().is_some_and(|witness| witness.follows_traffic());
     engine.prepare(scenario);
-    let observer =
+    let mut observer =
         Observer::new(scenario, world, oracles, digest, options, engine.runs_whole_nodes()).before(witness);
+    let has_connections = label.wire != Some("fast");
+    let platform = Platform { has_connections, tick: label.tick_ms.map(Duration::from_millis) };
+    observer.promises = Monitor::new(scenario, platform);
     let log = Log::new(options.keep_schedule);
     if witness_follows {
         engine.record_traffic();
@@ -196,7 +204,7 @@ fn conduct_before<'s>(
     let cluster = Cluster::new(scenario, engine, seed, observer, log);
     let mut conductor =
         Conductor::new(script(scenario), &seed.fork("drill"), cluster).branching(options.branch);
-    let mut settled = Settled { connections: label.wire != Some("fast"), ..Settled::default() };
+    let mut settled = Settled { connections: has_connections, ..Settled::default() };
 
     // Whatever a panic leaves behind is only read: the engine's clock and counts, and what the observer saw.
     let ran = catch_unwind(AssertUnwindSafe(|| phases(&mut conductor, &mut settled)));

@@ -20,6 +20,7 @@ use super::tasks::{Due, add};
 use crate::engine::HostState;
 use crate::engine::api::Operation;
 use crate::scenario::model::{Action, HostIx};
+use firedrill::scenario::Args;
 
 /// The longest that a list is on its way to a node, in milliseconds.
 const LIST_MS_MAX: u64 = 3_000;
@@ -43,6 +44,19 @@ impl Cluster<'_, '_> {
                 self.engine.at_store(&Request::Transfer(movement), &mut self.observer);
             }
         }
+    }
+
+    /// Carries out a `burst` step. Returns whether any workload pays.
+    pub(super) fn burst(&self, args: &Args, agenda: &mut Agenda<Due>) -> bool {
+        let Some(workload) = self.money.clients.iter().position(Option::is_some) else { return false };
+        let interval = args.duration("interval").unwrap_or_default();
+
+        let mut at = self.engine.now();
+        for _ in 0..args.size("count") {
+            add(agenda, at, Due::Burst(workload));
+            at = at.after(interval);
+        }
+        true
     }
 
     /// A client asks, for the first time or again.

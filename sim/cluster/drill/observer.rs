@@ -11,7 +11,7 @@ use firedrill::record::EventKind;
 use firedrill::scenario::Action;
 use firedrill_core::io::{Command, Event};
 use firedrill_core::issuance::event::IssuanceEvent;
-use firedrill_core::netting::machine::CallId;
+use firedrill_core::netting::machine::{CallId, Netting};
 use firedrill_core::placement::Placement;
 use firedrill_core::time::Instant;
 
@@ -29,7 +29,8 @@ use crate::engine::api::{CallNumber, Observation, Response};
 use crate::engine::{Cause, Engine, Fault, Flow, Loss, Step, Transaction, Watch};
 use crate::oracles::Oracles;
 use crate::oracles::model::{self, Model};
-use crate::oracles::node::progress;
+use crate::oracles::node::{no_alarm, progress};
+use crate::oracles::promises::monitor::Monitor;
 use crate::outcome::{Violation, effort};
 use crate::scenario::model::{HostIx, Scenario, Start, StepIx};
 use crate::truth::pattern;
@@ -78,6 +79,7 @@ pub(super) struct Observer<'s> {
     reuses_told: usize,
     witness: Option<&'s mut dyn Witness>,
     pub(super) calls: Calls,
+    pub(super) promises: Option<Box<Monitor>>,
     /// Failed, and not yet shown to the witness: expectations by position, an oracle as `None`.
     unshown: Vec<Option<usize>>,
 }
@@ -121,6 +123,7 @@ impl<'s> Observer<'s> {
             reuses_told: 0,
             witness: None,
             calls: Calls::new(model),
+            promises: None,
             unshown: Vec::new(),
         }
     }
@@ -128,6 +131,22 @@ impl<'s> Observer<'s> {
     /// The same, with a witness.
     pub(super) fn before(self, witness: Option<&'s mut dyn Witness>) -> Self {
         Self { witness, ..self }
+    }
+
+    /// Informs the monitor of the promises, if there is one.
+    #[inline(always)]
+    pub(super) fn monitor(
+        &mut self,
+        inform: impl FnOnce(&mut Monitor, &World) -> Result<(), Box<Violation>>,
+    ) -> Flow {
+        if self.violation.is_none()
+            && let Some(monitor) = &mut self.promises
+            && let Err(violation) = inform(monitor, &self.world)
+        {
+            self.violated(*violation);
+            return Flow::Stop;
+        }
+        Flow::Continue
     }
 
     /// The witness, if there is one.
@@ -163,6 +182,7 @@ impl<'s> Observer<'s> {
             witness.fault(at, fault);
         }
         self.world.fault_applied(at, fault);
+        self.monitor(|monitor, world| monitor.fault(world, at, fault));
         if let Some(model) = &mut self.calls.model {
             model.fault(at, fault);
         }
@@ -231,6 +251,9 @@ impl<'s> Observer<'s> {
         self.timeline.tell(at, EventKind::Violation, || {
             format!("{}: {}, but {}", violation.oracle, violation.fact, violation.contradiction)
         });
+        if let Some(witness) = self.witness() {
+            witness.violated(&violation);
+        }
         self.violation = Some(violation);
         self.unshown.push(None);
     }
@@ -285,6 +308,7 @@ impl<'s> Observer<'s> {
         }
         self.judge(|model, world| model.calls_ended(world, engine.now()));
         self.judge(|model, world| model.list_converged(world, engine.now()));
+        self.monitor(|monitor, world| monitor.advance(world, engine.now()));
     }
 
     #[cold]
@@ -386,6 +410,15 @@ impl Watch for Observer<'_> {
             self.violated(*violation);
             return Flow::Stop;
         }
+        if self.monitor(|monitor, world| monitor.stepped(world, step, changed)) == Flow::Stop {
+            return Flow::Stop;
+        }
+        if (changed.news || !step.asks.is_empty())
+            && let Some(invariant) = step.node.netting().and_then(Netting::broken_invariant)
+        {
+            self.violated(no_alarm::broken_invariant(step.at, self.world.name(step.host), invariant));
+            return Flow::Stop;
+        }
         if !step.replies.is_empty() || self.calls.current.is_some() {
             flow = self.take_core_replies(step);
         }
@@ -449,6 +482,9 @@ impl Watch for Observer<'_> {
                 return Flow::Stop;
             }
         }
+        if self.monitor(|monitor, world| monitor.transacted(world, transaction)) == Flow::Stop {
+            return Flow::Stop;
+        }
         self.inputs += 1;
         self.expectations.stored(transaction.at, transaction.store);
         if self.expectations.has_news() {
@@ -470,6 +506,7 @@ impl Watch for Observer<'_> {
         if let Some(model) = &mut self.calls.model {
             model.went_back(loss);
         }
+        self.monitor(|monitor, world| monitor.went_back(world, loss));
         self.oracles.had(loss.had);
         self.oracles.went_back(loss.has);
         self.expectations.stored(loss.at, loss.has);
@@ -489,6 +526,7 @@ impl Watch for Observer<'_> {
         }
         self.world.went_down(at, host, graceful);
         self.oracles.down(&self.world, host);
+        self.monitor(|monitor, world| monitor.down(world, at, host));
         self.booted[host.0] = false;
         self.takeovers.down(at, host);
         let kind = if graceful { EventKind::Left } else { EventKind::Down };

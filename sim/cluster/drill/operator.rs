@@ -97,6 +97,8 @@ impl Cluster<'_, '_> {
             if let Some(model) = &mut self.observer.calls.model {
                 model.extra_fault(&self.observer.world, self.last_fault, &fault);
             }
+            let at = self.last_fault;
+            self.observer.monitor(|monitor, world| monitor.extra_fault(world, at, &fault));
         }
         acted
     }

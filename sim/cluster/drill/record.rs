@@ -18,8 +18,9 @@ use super::{stored, words};
 use crate::digest::Mark;
 use crate::engine::{HostState, clocks};
 use crate::outcome::{Applied, Happening, IssuanceReport, NettingReport, Outcome};
-use crate::scenario::model::{HostIx, Scenario, StepIx};
+use crate::scenario::model::{Action, HostIx, Scenario, StepIx};
 use crate::truth::reach::Reach;
+use firedrill::campaign::PromiseResult;
 
 /// The record of a run, and the facts that only this cluster has.
 #[derive(Debug, Clone)]
@@ -27,6 +28,9 @@ pub(crate) struct RecordedRun {
     pub(crate) record: Record,
     pub(crate) label: EngineLabel,
     pub(crate) reach: Reach,
+    pub(crate) promises: Vec<PromiseResult>,
+    /// The calls that `any` has drawn, each as the step that would make it.
+    pub(crate) drawn_calls: Vec<(Duration, Action)>,
     /// `None` where nobody issues, and where no timeline was kept.
     pub(crate) issuance: Option<IssuanceReport>,
     /// `None` where nobody nets.
@@ -87,10 +91,15 @@ pub(super) fn of(conductor: Drill<'_, '_>, label: EngineLabel, seed: u64, settle
 
     record.close_unmasked(&waivers(scenario));
 
+    let promises =
+        observer.promises.map(|monitor| monitor.results(record.violation.is_none())).unwrap_or_default();
+
     RecordedRun {
         record,
         label,
         reach,
+        promises,
+        drawn_calls: cluster.explorer.drawn,
         issuance,
         netting,
         schedule: cluster.log.into_entries(),
@@ -120,7 +129,7 @@ impl RecordedRun {
     pub(crate) fn into_outcome(self, scenario: &Scenario) -> Outcome {
         let unfired_steps = self.unfired(scenario);
         let ineffective_faults = self.ineffective(scenario);
-        let Self { record, label, reach, issuance, netting, schedule, trail, happening } = self;
+        let Self { record, label, reach, issuance, netting, schedule, trail, happening, .. } = self;
 
         Outcome {
             scenario: scenario.name.clone(),

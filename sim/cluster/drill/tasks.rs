@@ -13,6 +13,8 @@ pub(super) enum Due {
     Boot(HostIx),
     /// A workload has its turn.
     Tick(usize),
+    /// A workload has an extra turn.
+    Burst(usize),
     /// A node is handed the list of those that write scopes.
     List(HostIx),
     /// Clients are handed that list.
@@ -27,7 +29,7 @@ impl Task for Due {
     fn place(&self) -> Place {
         match *self {
             Self::Boot(host) => Place::BeforeSteps(0, host.0),
-            Self::Tick(workload) => Place::AfterSteps(0, workload),
+            Self::Tick(workload) | Self::Burst(workload) => Place::AfterSteps(0, workload),
             Self::List(host) => Place::AfterSteps(1, host.0),
             Self::ListForClients => Place::AfterSteps(2, 0),
             Self::LookUp(host) => Place::AfterSteps(4, host.0),

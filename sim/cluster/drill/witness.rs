@@ -11,6 +11,7 @@ use std::time::Duration;
 use firedrill::scenario::{Action, StepIx};
 use firedrill_core::time::Instant;
 
+use crate::engine::api::{CallNumber, Operation, Response};
 use crate::engine::{Engine, Fault, Loss, Passage, Step, Transaction};
 use crate::outcome::Violation;
 use crate::scenario::model::HostIx;
@@ -49,6 +50,18 @@ pub trait Witness: fmt::Debug {
     /// The store of the netting carried out a transaction. Nobody has judged it yet.
     fn transacted(&mut self, _transaction: &Transaction<'_>) {}
 
+    /// A client makes a call.
+    #[doc(hidden)]
+    fn called(&mut self, _at: Instant, _host: HostIx, _call: Called<'_>) {}
+
+    /// A client has received a response. Nobody has judged it yet.
+    #[doc(hidden)]
+    fn answered(&mut self, _at: Instant, _number: CallNumber, _response: &Response) {}
+
+    /// What the witness saw last has broken an invariant.
+    #[doc(hidden)]
+    fn violated(&mut self, _violation: &Violation) {}
+
     /// A crash of the netting's store took back what it had answered.
     fn went_back(&mut self, _loss: &Loss<'_>) {}
 
@@ -65,6 +78,16 @@ pub trait Witness: fmt::Debug {
 
     /// Something failed. World and engine are as they were when it was decided.
     fn failed(&mut self, _failed: Failed<'_>, _world: &World, _engine: &dyn Engine) {}
+}
+
+/// A call, as its client makes it.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy)]
+pub struct Called<'a> {
+    pub(crate) number: CallNumber,
+    /// The first call of its batch.
+    pub(crate) batch: Option<CallNumber>,
+    pub(crate) operation: &'a Operation,
 }
 
 /// How a host went down.

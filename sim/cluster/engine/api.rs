@@ -104,10 +104,28 @@ pub enum Observation {
     },
     /// The readiness of a node with netting has changed. Unlike that of other nodes, it does not follow from the core alone.
     Ready(bool),
+    /// What the probes of a node with netting answer has changed.
+    Health(Health),
     /// The store has committed a take-over heartbeat of the node.
     Heartbeat(Box<HeartbeatCommit>),
     /// A crash has taken the store back to this node list. The host does not matter.
     ListRestored(Option<NodeList>),
+}
+
+/// What the probes of a node with netting answer.
+#[derive(Debug, Clone)]
+pub struct Health {
+    pub(crate) is_ready: bool,
+    pub(crate) can_commit: bool,
+    pub(crate) is_netting_sound: bool,
+    /// The causes of the faults of its store.
+    pub(crate) causes: Vec<String>,
+}
+
+impl Health {
+    pub(crate) fn reports(&self, cause: &str) -> bool {
+        self.causes.iter().any(|reported| reported == cause)
+    }
 }
 
 /// The transaction of a take-over heartbeat.

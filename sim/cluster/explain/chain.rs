@@ -43,6 +43,9 @@ pub(super) fn of(
     if concern.counters {
         links.extend(changes(recorder, concern, until));
     }
+    if let Trouble::Invariant { .. } = trouble {
+        links.extend(recorder.calls.entries(recorder.scenario));
+    }
     // Stable: what was done at a moment comes before what was seen of it.
     links.sort_by_key(|link| link.at_us);
     let mut links = together(links);

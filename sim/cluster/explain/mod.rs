@@ -11,6 +11,7 @@
 
 mod acts;
 mod beliefs;
+mod calls;
 mod chain;
 mod names;
 mod recorder;

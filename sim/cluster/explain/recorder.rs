@@ -13,9 +13,14 @@ use firedrill_core::node::{MemberStatus, Node};
 use firedrill_core::time::Instant;
 
 use super::beliefs::{About, Belief, Held, Issuance, NodeState};
+use super::calls::CallLog;
+use crate::drill::Called;
 use crate::drill::timeline::sentence;
 use crate::drill::{Failed, Gone, Witness};
+use crate::engine::Transaction;
+use crate::engine::api::{CallNumber, Response};
 use crate::engine::{Cause, Engine, Fault, HostState, OwnFault, Step, StoreFault};
+use crate::outcome::Violation;
 use crate::scenario::model::{HostIx, Scenario};
 use crate::truth::bounds::Bound;
 use crate::truth::world::World;
@@ -118,6 +123,7 @@ pub(super) struct Recorder<'s> {
     pub(super) settling: Option<Settling>,
     /// Incarnations that boots began with, by id, in order.
     pub(super) boots: BTreeMap<NodeId, Vec<Incarnation>>,
+    pub(super) calls: CallLog,
     hosts: Vec<HostLog>,
     down: BTreeMap<HostIx, (Instant, bool)>,
     cut: BTreeMap<(HostIx, HostIx), Instant>,
@@ -133,6 +139,7 @@ impl<'s> Recorder<'s> {
             changes: BTreeMap::new(),
             settling: None,
             boots: BTreeMap::new(),
+            calls: CallLog::default(),
             hosts: scenario.hosts.iter().map(|_| HostLog::default()).collect(),
             down: BTreeMap::new(),
             cut: BTreeMap::new(),
@@ -284,7 +291,24 @@ impl<'s> Recorder<'s> {
 }
 
 impl Witness for Recorder<'_> {
+    fn called(&mut self, at: Instant, host: HostIx, call: Called<'_>) {
+        self.calls.called(at, host, call);
+    }
+
+    fn answered(&mut self, at: Instant, number: CallNumber, response: &Response) {
+        self.calls.answered(at, number, response);
+    }
+
+    fn transacted(&mut self, transaction: &Transaction<'_>) {
+        self.calls.transacted(transaction.request);
+    }
+
+    fn violated(&mut self, violation: &Violation) {
+        self.calls.violated(violation);
+    }
+
     fn step(&mut self, step: &Step<'_>) {
+        self.calls.stepped(!step.replies.is_empty());
         if let Cause::Boot = step.cause {
             self.hosts[step.host.0] = HostLog::default();
             self.down.remove(&step.host);

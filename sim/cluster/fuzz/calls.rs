@@ -2,17 +2,13 @@
 
 use std::time::Duration;
 
-use super::draw::Draw;
-use super::planned::{self, Planned};
+use super::bursts::with_bursts;
 use super::{Venue, unusual};
+use crate::planning::draw::Draw;
+use crate::planning::planned::{self, Planned, call, insert, limit_ms, repeat};
 use crate::scenario::catalog::properties::{ClockEffect, Properties, Role};
-use crate::scenario::catalog::{action, on};
-use crate::scenario::model::{Action, Scenario, Start, Step, Target, Value};
-
-/// A step that makes one call.
-pub(super) fn call(op: &str) -> Action {
-    action("call").with("op", op)
-}
+use crate::scenario::catalog::on;
+use crate::scenario::model::{Scenario, Start, Step, Target};
 
 /// Adds the calls and settings of a file that have a fixed time. Under other faults, calls can have other results.
 pub(crate) fn keep_calls(drill: &mut Scenario, file: &Scenario) {
@@ -28,11 +24,6 @@ pub(crate) fn keep_calls(drill: &mut Scenario, file: &Scenario) {
     }
 }
 
-/// A step that enables take-over.
-pub(super) fn takeover() -> Action {
-    action("takeover").with("enable", Value::Truth(true))
-}
-
 /// Enables take-over from the start, if the other drill enables it at all.
 pub(super) fn keep_takeover(drill: &mut Scenario, other: &[Step]) {
     if let Some(step) = other.iter().find(|step| step.action.is("takeover")) {
@@ -40,20 +31,17 @@ pub(super) fn keep_takeover(drill: &mut Scenario, other: &[Step]) {
     }
 }
 
-fn limit_ms(drill: &Scenario) -> u64 {
-    u64::try_from(drill.time_limit.as_millis()).unwrap_or(u64::MAX)
-}
-
 /// Adds random calls. They have a random generator of their own, so the faults of a seed do not depend on them.
 pub(super) fn with_calls(mut drill: Scenario, venue: Venue) -> Scenario {
     let mut draw = Draw::new(drill.seed, "calls");
     let limit_ms = limit_ms(&drill);
 
-    // Calls such as `settle` shorten sessions, so some drills do without.
     let has_netting = drill.hosts.iter().any(|host| host.netting.is_some());
-    if has_netting && !draw.one_in(4) {
-        repeat(&mut drill, call("any"), draw.between(1, 500), draw.pick(&[70, 130, 330]), limit_ms);
-    } else if venue == Venue::Turmoil && !has_netting {
+    if has_netting {
+        // Calls such as `settle` shorten sessions, so some drills do without.
+        let has_calls = !draw.one_in(4);
+        with_bursts(&mut drill, &mut draw, has_calls);
+    } else if venue == Venue::Turmoil {
         let every_ms = (limit_ms / 12).max(1);
         repeat(
             &mut drill,
@@ -112,28 +100,4 @@ fn has_right_clocks(drill: &Scenario) -> bool {
         Properties::of(step.action.verb).clock != ClockEffect::None || step.action.args.0.contains_key("wall")
     };
     drill.hosts.iter().all(|host| host.wall_offset_us == 0) && !drill.steps.iter().any(moves_clock)
-}
-
-/// Adds a step that repeats until shortly before `end_ms`.
-pub(super) fn repeat(drill: &mut Scenario, action: Action, at_ms: u64, every_ms: u64, end_ms: u64) {
-    for step in
-        planned::steps(end_ms.saturating_sub(every_ms), vec![Planned { at_ms, lasts_ms: None, action }])
-    {
-        let every = Some(Duration::from_millis(every_ms));
-        insert(drill, Step { every, until: Some(Duration::from_millis(end_ms - 1)), ..step });
-    }
-}
-
-fn insert(drill: &mut Scenario, step: Step) {
-    let time = |step: &Step| if let Start::At(at) = step.start { Some(at) } else { None };
-    let index = drill.steps.iter().position(|other| time(other) > time(&step)).unwrap_or(drill.steps.len());
-
-    for other in &mut drill.steps {
-        if let Start::AfterStep(earlier, _) = &mut other.start
-            && earlier.0 >= index
-        {
-            earlier.0 += 1;
-        }
-    }
-    drill.steps.insert(index, step);
 }

@@ -9,16 +9,19 @@
 //! Absent: clocks (the caller decides when a campaign has run long enough), files, text, and expectations: oracles
 //! judge what must hold in every drill.
 
+mod bursts;
 pub(crate) mod calls;
 pub(crate) mod chosen;
 pub mod coverage;
-mod draw;
+
 mod gossip;
 mod issuance;
 mod netting;
-mod planned;
+
 pub(crate) mod profile;
 pub(crate) mod profiles;
+pub(crate) mod rotation;
+mod situations;
 pub mod steer;
 pub(crate) mod trial;
 pub(crate) mod unusual;

@@ -93,7 +93,7 @@ impl Drills for Plan {
     type Event = EventPattern;
 
     fn draw(&self, seed: u64) -> Drill {
-        let venue = self.mix.venue(seed);
+        let venue = self.profile.venue(seed, self.mix);
         (self.profile.draw(seed, venue), venue)
     }
 

@@ -54,7 +54,7 @@ pub fn try_seed(
     mix: Mix,
     sabotage: Option<&'static Sabotage>,
 ) -> Result<Tested, RunError> {
-    let venue = mix.venue(seed);
+    let venue = profile.venue(seed, mix);
     try_drill(seed, &(profile.draw(seed, venue), venue), sabotage)
 }
 

@@ -2,7 +2,7 @@
 
 use firedrill_core::issuance::decimal::Decimal;
 
-use super::draw::Draw;
+use crate::planning::draw::Draw;
 use crate::scenario::engines::WALL_AT_START;
 use crate::scenario::model::Scenario;
 use crate::scenario::unusual_names::{PREFIXES, rename};

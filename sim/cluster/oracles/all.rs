@@ -9,11 +9,11 @@ use firedrill_core::netting::store::Request;
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::time::Instant;
 
-use super::model;
 use super::netting::{self, Audit};
 use super::rule::{Rule, violation};
 use super::set::{NODE_RULES, Set};
 use super::subsystem::Subsystem;
+use super::{model, promises};
 use crate::engine::{Cause, Step, Transaction};
 use crate::scenario::model::{Host, HostIx};
 use crate::truth::agreement::{Agreement, Nodes};
@@ -31,13 +31,15 @@ pub struct UnknownOracle {
     pub name: String,
 }
 
-const RULE_COUNT: usize = NODE_RULES.len() + netting::RULES.len() + 1;
+const RULE_COUNT: usize = NODE_RULES.len() + netting::RULES.len() + 2;
 
-/// Every rule with its subsystem: those of nodes, those of money, and the reference model.
+/// Every rule with its subsystem: those of nodes, those of money, the reference model, and the promises.
 const TABLE: &[(Subsystem, Rule); RULE_COUNT] = &{
     let mut table = [(Subsystem::Node, model::RULE); RULE_COUNT];
+    table[RULE_COUNT - 1].1 = promises::row::RULE;
+
     let mut ix = 0;
-    while ix < RULE_COUNT - 1 {
+    while ix < RULE_COUNT - 2 {
         table[ix] = if ix < NODE_RULES.len() {
             NODE_RULES[ix]
         } else {
@@ -48,7 +50,7 @@ const TABLE: &[(Subsystem, Rule); RULE_COUNT] = &{
     table
 };
 
-/// Every oracle's rule: those of nodes, those of money, and the reference model.
+/// Every oracle's rule: those of nodes, those of money, the reference model, and the promises.
 pub const RULES: &[Rule] = &{
     let mut rules = [model::RULE; RULE_COUNT];
     let mut ix = 0;

@@ -21,6 +21,7 @@ mod issuance;
 pub(crate) mod model;
 mod netting;
 pub(crate) mod node;
+pub(crate) mod promises;
 mod rule;
 mod set;
 pub(crate) mod subsystem;
@@ -29,6 +30,8 @@ pub(crate) mod testing;
 
 pub use self::all::{Oracles, RULES, UnknownOracle};
 pub use self::node::{no_alarm, progress};
+#[doc(hidden)]
+pub use self::promises::page::promises_page;
 pub use self::rule::{Oracle, Rule, When};
 pub use crate::truth::agreement::{self, Nodes};
 pub use crate::truth::broken::Broken;

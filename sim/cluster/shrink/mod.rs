@@ -12,6 +12,7 @@
 //!
 //! Absent: clocks and files. A limit of real time is passed in as [`ShrinkLimits::stop`].
 
+mod calls;
 mod comment;
 mod edits;
 mod fields;
@@ -195,6 +196,7 @@ pub(crate) fn search(
     if *failure == Failure::Expectation {
         judge.keep_what_failed(&mut whole)?;
     }
+    judge.write_calls_out(&mut whole)?;
     judge.stepless = judge.without_steps(&whole)?;
 
     let (least, cut_short) = minimize(tree(whole.clone(), limits.keep_nodes), whole, |candidate, least| {
@@ -314,6 +316,22 @@ impl<'f> Judge<'f> {
             if !self.still_fails(whole)? {
                 self.options.wire = Some(Wire::Full);
             }
+        }
+        Ok(())
+    }
+
+    /// Replaces the steps that draw calls by the calls that they drew, unless the drill then fails in another way.
+    fn write_calls_out(&mut self, whole: &mut Scenario) -> Result<(), RunError> {
+        if !whole.steps.iter().any(calls::draws_calls) {
+            return Ok(());
+        }
+
+        self.runs += 1;
+        let drawn = play(whole, &self.options, None)?.drawn_calls;
+        if let Some(written) = calls::written_out(whole, drawn)
+            && self.still_fails(&written)?
+        {
+            *whole = written;
         }
         Ok(())
     }

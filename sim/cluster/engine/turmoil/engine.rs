@@ -140,6 +140,7 @@ impl TurmoilEngine {
     }
 
     pub(super) fn observe_readiness(&self) {
+        (0..self.registered.len()).for_each(|host| self.fabric.observe_health(HostIx(host)));
         if self.fabric.lock().reports_readiness {
             (0..self.registered.len()).for_each(|host| self.fabric.observe_readiness(HostIx(host)));
         }

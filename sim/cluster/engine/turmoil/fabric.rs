@@ -23,6 +23,7 @@ use tokio::sync::{Notify, Semaphore, mpsc, oneshot};
 use super::database_state::{Databases, Late, StateFolder};
 use super::options::TurmoilOptions;
 use super::pipe_state::{Pipe, PipeId};
+use super::probes::Probes;
 use super::quirks::Sockets;
 use super::record::{Record, What};
 use super::timers::Idle;
@@ -73,6 +74,7 @@ pub(super) struct Place {
     pub(super) clients: Option<mpsc::UnboundedSender<ClientAction>>,
     /// The readiness that was last reported for this boot.
     is_ready: Option<bool>,
+    pub(super) probes: Option<Probes>,
     pub(super) is_stopping: bool,
     /// Where its store URL leads.
     pub(super) database: Database,
@@ -183,6 +185,7 @@ impl Fabric {
                 handle: None,
                 clients: None,
                 is_ready: None,
+                probes: None,
                 is_stopping: false,
                 database: Database::Original,
                 fails_accept: false,
@@ -234,6 +237,22 @@ impl Fabric {
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         state.locked += 1;
         state
+    }
+
+    /// Records the health of a node with netting, if it has changed.
+    pub(super) fn observe_health(&self, host: HostIx) {
+        // The node reads its clock through the fabric, so that must not be locked meanwhile.
+        let Some(mut probes) = self.lock().hosts[host.0].probes.take() else { return };
+        let health = probes.poll();
+
+        let mut state = self.lock();
+        if !state.hosts[host.0].has_stepped {
+            // The watch does not know this boot yet.
+            probes.forget();
+        } else if let Some(health) = health {
+            state.observe(host, Observation::Health(health));
+        }
+        state.hosts[host.0].probes = Some(probes);
     }
 
     /// Records the readiness of a node with netting, if it has changed.
@@ -377,6 +396,7 @@ impl State {
         place.handle = None;
         place.clients = None;
         place.is_ready = None;
+        place.probes = None;
         place.is_stopping = false;
     }
 

@@ -20,6 +20,7 @@ use super::clients::Service;
 use super::database::HostConnection;
 use super::fabric::{Fabric, State};
 use super::net::HostNet;
+use super::probes::Probes;
 use super::record::{Handled, Record, What, Why};
 use super::timers::GRAIN;
 use crate::engine::clocks;
@@ -64,8 +65,10 @@ async fn run_process(
     let (clients, actions) = mpsc::unbounded_channel();
     spawn(Service { fabric: fabric.clone(), host, node: node.handle() }.serve(actions));
 
+    let probes = Probes::new(node.handle());
     let stop = {
         let place = &mut fabric.lock().hosts[host.0];
+        place.probes = probes;
         place.handle = Some(node.handle());
         place.clients = Some(clients);
         Arc::clone(&place.stop)

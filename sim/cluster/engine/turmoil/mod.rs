@@ -49,6 +49,7 @@ mod net;
 mod options;
 mod pipe;
 mod pipe_state;
+mod probes;
 mod quirks;
 mod record;
 mod strangers;

@@ -6,8 +6,8 @@ use firedrill_core::id::NodeId;
 
 use super::faults::{Pace, millis};
 use crate::fuzz::Venue;
-use crate::fuzz::draw::Draw;
 use crate::fuzz::profile::Profile;
+use crate::planning::draw::Draw;
 use crate::scenario::hosts::list_nodes;
 use crate::scenario::model::{Host, LinkSpec, Scenario};
 use crate::scenario::{address, made_up};

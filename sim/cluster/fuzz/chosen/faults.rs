@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use firedrill_core::config::{Fencing, IssuanceConfig};
 
-use crate::fuzz::draw::Draw;
-use crate::fuzz::planned::{Planned, one};
+use crate::planning::draw::Draw;
+use crate::planning::planned::{Planned, one};
 use crate::scenario::catalog::{action, between, on};
 use crate::scenario::model::{Action, HOLDER, HostIx, Scenario, Target, Value, Work};
 

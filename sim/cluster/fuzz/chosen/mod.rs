@@ -15,9 +15,12 @@ use firedrill::scenario::stack::FaultVerb;
 
 use self::faults::{Pace, Planner, millis};
 use super::calls::{keep_takeover, with_calls};
-use super::draw::Draw;
+use super::netting::All;
 use super::profile::{Drill, Profile};
-use super::{Mix, Venue, WireMix, planned};
+use super::rotation::{self, Turn};
+use super::{Mix, Venue, WireMix};
+use crate::planning::draw::Draw;
+use crate::planning::planned;
 use crate::scenario::catalog::properties::{HostEffect, Properties};
 use crate::scenario::catalog::{action, needs_bytes};
 use crate::scenario::faults::{all, is_default, is_fault, possible};
@@ -46,7 +49,8 @@ pub(crate) fn repertoire(
             possible(scenario, fuzz.targets.is_some())
         }
         None => {
-            let mut cluster = clusters::healthy(profile, 0, Venue::Fast);
+            let widest = if profile.name() == rotation::NAME { &All } else { profile };
+            let mut cluster = clusters::healthy(widest, 0, Venue::Fast);
             clusters::add_latecomer(&mut cluster);
             possible(&cluster, false)
         }
@@ -90,8 +94,30 @@ impl Choice {
         Some(Self { verbs, targets: options.targets.clone(), intensity: options.intensity })
     }
 
+    /// The drill of a seed in the profile `promises`: that of its turn, if it can have the chosen faults.
+    fn of_rotation(&self, seed: u64, venue: Venue) -> Drill {
+        if let Some(drill) =
+            rotation::promise_drill(seed, venue, None).filter(|drill| self.allows(&drill.steps))
+        {
+            return (drill, venue);
+        }
+
+        let Turn::Profile(profile) = rotation::turn(seed).0 else {
+            return self.of_profile(&All, seed, venue);
+        };
+        let mut cluster = clusters::healthy(profile, 0, Venue::Fast);
+        clusters::add_latecomer(&mut cluster);
+
+        let possible = possible(&cluster, false);
+        let has_all = self.verbs.iter().all(|verb| possible.iter().any(|fault| fault.name == *verb));
+        self.of_profile(if has_all { profile } else { &All }, seed, venue)
+    }
+
     /// The drill of a seed, on a cluster that the profile draws.
     pub(crate) fn of_profile(&self, profile: &dyn Profile, seed: u64, mut venue: Venue) -> Drill {
+        if profile.name() == rotation::NAME {
+            return self.of_rotation(seed, venue);
+        }
         if venue == Venue::Fast && self.verbs.iter().all(|verb| acts_on_bytes(verb)) {
             venue = Venue::Full;
         }

@@ -1,7 +1,7 @@
 //! Stories of deploys: hosts restart in turn and fold their counts, also beside hosts that do not fold.
 
 use super::{Draw, INTERVALS_MAX, Sketch};
-use crate::fuzz::planned::one;
+use crate::planning::planned::one;
 use crate::scenario::Folding;
 use crate::scenario::catalog::on;
 use crate::scenario::model::{Host, HostIx};

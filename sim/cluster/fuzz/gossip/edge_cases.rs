@@ -7,7 +7,7 @@ use firedrill_core::id::CounterName;
 
 use super::Sketch;
 use crate::fuzz::Venue;
-use crate::fuzz::planned::NOWHERE;
+use crate::planning::planned::NOWHERE;
 use crate::scenario::catalog::on;
 use crate::scenario::model::{HostIx, Target, Work, Workload};
 

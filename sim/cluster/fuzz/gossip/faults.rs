@@ -10,7 +10,7 @@ use Kind::{
 
 use super::Sketch;
 use super::kinds::Kind;
-use crate::fuzz::planned::one;
+use crate::planning::planned::one;
 use crate::scenario::catalog::{action, between, on};
 use crate::scenario::model::{Action, FloodKind, HostIx, Target, Value};
 

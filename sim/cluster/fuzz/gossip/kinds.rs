@@ -5,8 +5,8 @@ use Kind::{
     Kill, Link, Partition, Pause, RemoveNode, Replay, Restart, Resume, Stop,
 };
 
-use crate::fuzz::draw::Draw;
 use crate::fuzz::venue::Venue;
+use crate::planning::draw::Draw;
 use crate::scenario::catalog::{needs_bytes, verbs};
 
 /// Groups of faults that a swarm turns on or off together.

@@ -10,7 +10,7 @@ use firedrill_core::id::NodeId;
 
 use super::{INTERVALS_MAX, Sketch, deploys, wire_stories};
 use crate::fuzz::Venue;
-use crate::fuzz::planned::one;
+use crate::planning::planned::one;
 use crate::scenario::catalog::{action, between, on};
 use crate::scenario::hosts::{Seeds, plain};
 use crate::scenario::model::{Action, HostIx, Target, Value};

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::{INTERVALS_MAX, Sketch};
-use crate::fuzz::planned::one;
+use crate::planning::planned::one;
 use crate::scenario::catalog::{action, between, on};
 use crate::scenario::model::{FloodKind, HostIx, Target, Value};
 

@@ -9,7 +9,7 @@ use firedrill_core::config::IssuanceConfig;
 use firedrill_core::issuance::window::Z;
 
 use super::{Sketch, hosts, ms};
-use crate::fuzz::planned::one;
+use crate::planning::planned::one;
 use crate::scenario::catalog::{between, on};
 use crate::scenario::model::{HostIx, Target};
 

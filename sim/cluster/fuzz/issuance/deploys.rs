@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{Sketch, hosts, ms};
 use crate::fuzz::Venue;
-use crate::fuzz::planned::one;
+use crate::planning::planned::one;
 use crate::scenario::catalog::{between, on};
 use crate::scenario::model::{HOLDER, HostIx, Target};
 

@@ -9,7 +9,7 @@ use Kind::{
 
 use super::kinds::Kind;
 use super::{Sketch, Theme, hosts, ms};
-use crate::fuzz::planned::one;
+use crate::planning::planned::one;
 use crate::scenario::catalog::{action, between, on};
 use crate::scenario::model::{Action, HOLDER, HostIx, SUCCESSOR, Target, Value};
 

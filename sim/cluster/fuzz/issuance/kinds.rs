@@ -5,7 +5,7 @@ use Kind::{
     Restart, Stop,
 };
 
-use crate::fuzz::draw::Draw;
+use crate::planning::draw::Draw;
 
 /// Groups of faults that a swarm turns on or off together.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -7,7 +7,7 @@ use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::issuance::window::Z;
 
 use super::{Sketch, deploys, hosts, ms};
-use crate::fuzz::planned::one;
+use crate::planning::planned::one;
 use crate::scenario::catalog::{between, on};
 use crate::scenario::model::{HOLDER, HostIx, Target, Value};
 

@@ -1,7 +1,7 @@
 //! Sequences of events that random faults hardly ever produce; each is known to fail if a certain rule is missing.
 
 use super::{Sketch, hosts, ms};
-use crate::fuzz::planned::one;
+use crate::planning::planned::one;
 use crate::scenario::catalog::{action, between, on};
 use crate::scenario::model::{HostIx, Target, Value};
 

@@ -9,7 +9,7 @@ use Kind::{
 
 use super::kinds::Kind;
 use super::{Sketch, hosts};
-use crate::fuzz::planned::{one, store};
+use crate::planning::planned::{one, store};
 use crate::scenario::catalog::{action, on};
 use crate::scenario::model::{HostIx, StoreSpec, StoreState, Target, Value, owner};
 

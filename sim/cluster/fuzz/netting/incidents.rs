@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use super::{Sketch, Theme};
 use crate::fuzz::Venue;
-use crate::fuzz::calls::{call, repeat};
-use crate::fuzz::draw::Draw;
-use crate::fuzz::planned::{one, store};
+use crate::planning::draw::Draw;
+use crate::planning::planned::{call, repeat};
+use crate::planning::planned::{one, store};
 use crate::scenario::catalog::{action, on};
 use crate::scenario::model::{HostIx, Scenario, StoreSpec, Target, Value, owner};
 

@@ -23,10 +23,10 @@ use self::kinds::Kind;
 pub(super) use self::takeover::Takeover;
 use super::calls::with_surroundings;
 use super::coverage::{ALL_GOALS, Goal, NETTING_GOALS};
-use super::draw::Draw;
-use super::planned::{self, NOWHERE, Planned, one};
 use super::profile::Profile;
 use super::{Venue, issuance};
+use crate::planning::draw::Draw;
+use crate::planning::planned::{self, NOWHERE, Planned, one};
 use crate::scenario::catalog::on;
 use crate::scenario::hosts::{Seeds, list_nodes, made_up, plain};
 use crate::scenario::model::{Action, Host, HostIx, LinkSpec, Scenario, Target, Transfers, Work, Workload};
@@ -263,7 +263,7 @@ impl Sketch {
 }
 
 /// Short times and small batches, in every relation that is allowed.
-fn config(draw: &mut Draw, hosts: &[Host], epoch_ms: u64) -> NettingConfig {
+pub(super) fn config(draw: &mut Draw, hosts: &[Host], epoch_ms: u64) -> NettingConfig {
     let every_ms = draw.pick(&[500, 1_000, 1_000, 3_000]);
     let bound = 2 * epoch_ms + draw.pick(&[0, 0, 500, 3_000]);
     NettingConfig {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use firedrill_core::config::SweepConfig;
 
 use super::Sketch;
-use crate::fuzz::planned::store;
+use crate::planning::planned::store;
 use crate::scenario::catalog::{action, on};
 use crate::scenario::model::{StoreSpec, StoreState, Target, Value, owner};
 

@@ -5,10 +5,11 @@ use std::time::Duration;
 use super::kinds::Kind;
 use super::{Sketch, Theme, hosts};
 use crate::fuzz::Venue;
-use crate::fuzz::calls::{takeover, with_surroundings};
+use crate::fuzz::calls::with_surroundings;
 use crate::fuzz::coverage::{Goal, TAKEOVER_GOALS};
-use crate::fuzz::planned::{one, store};
 use crate::fuzz::profile::Profile;
+use crate::planning::planned::takeover;
+use crate::planning::planned::{one, store};
 use crate::scenario::catalog::{action, between, on};
 use crate::scenario::model::{HostIx, Scenario, StoreSpec, StoreState, Target};
 

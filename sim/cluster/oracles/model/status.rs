@@ -110,7 +110,7 @@ impl Model {
     ) -> Judgement {
         let check = match observation {
             Observation::Response(number, response) => return self.respond(world, at, *number, response),
-            Observation::Ready(_) => Ok(()),
+            Observation::Ready(_) | Observation::Health(_) => Ok(()),
             Observation::Heartbeat(commit) => self.heartbeat_committed(world, at, commit),
             Observation::ListRestored(list) => {
                 self.takeover.roll_back(at, list.as_ref());

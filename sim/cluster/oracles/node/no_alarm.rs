@@ -1,13 +1,22 @@
 //! No node reports a violated invariant of its own code. A panic is reported by the harness under the same rule.
 
-use crate::oracles::rule::{Oracle, Rule, When};
+use crate::oracles::rule::{Oracle, Rule, When, violation};
 use crate::truth::broken::Broken;
 use crate::truth::look::Subject;
 use crate::truth::sight::Sight;
 use crate::truth::world::World;
+use firedrill::outcome::Violation;
+use firedrill_core::time::Instant;
 
 /// The rule, for the harness to report a panic under.
 pub const RULE: Rule = NoAlarm::RULE;
+
+/// An invariant that the core states, and leaves to drills to check, does not hold.
+#[cold]
+pub(crate) fn broken_invariant(at: Instant, node: &str, invariant: &str) -> Violation {
+    let fact = format!("{node} breaks an invariant of its core");
+    *violation(RULE, Broken { nodes: vec![node.to_owned()], fact, contradiction: invariant.to_owned() }, at)
+}
 
 /// Fires on any alarm.
 #[derive(Debug)]

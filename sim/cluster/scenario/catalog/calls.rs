@@ -44,19 +44,22 @@ const fn of_node(name: &'static str, part: Part, weight: usize) -> OperationRow 
 pub(crate) const OPERATIONS: &[OperationRow] = &[
     OperationRow {
         goes_to_owner: true,
-        ..netting("record", &["scope", "key", "payer", "payee", "amount"], 3)
+        ..netting("record", &["scope", "key", "payer", "payee", "amount", "exchange"], 3)
     },
-    OperationRow { goes_to_owner: true, ..netting("batch", &["scope", "payer", "amount", "count"], 2) },
-    netting("transfer", &["key", "payer", "payee", "amount"], 3),
+    OperationRow {
+        goes_to_owner: true,
+        ..netting("batch", &["scope", "payer", "payee", "amount", "count"], 2)
+    },
+    netting("transfer", &["key", "payer", "payee", "amount", "exchange"], 3),
     netting("find_movement", &["scope", "key"], 1),
     netting("find_transfer", &["key"], 1),
-    netting("balances", &["account"], 2),
-    netting("statement", &["account"], 2),
-    netting("journal", &["scope"], 1),
-    netting("settlements", &[], 2),
+    netting("balances", &["account", "after_account"], 2),
+    netting("statement", &["account", "count", "before_line", "until_ms"], 2),
+    netting("journal", &["scope", "settled"], 1),
+    netting("settlements", &["from_start"], 2),
     OperationRow { goes_to_owner: true, ..netting("open_session", &["scope"], 1) },
     OperationRow { goes_to_owner: true, ..netting("settle", &["scope"], 1) },
-    netting("recover", &["scope"], 1),
+    netting("recover", &["scope", "settled"], 1),
     netting("orphans", &[], 1),
     netting("sweep", &[], 1),
     // Random drills reconcile only a cluster that is quiesced.
@@ -114,9 +117,35 @@ pub(super) const CALL: Verb = Verb {
         ),
         key("key", Kind::TEXT, "The idempotency key [default: a new one, or a used one for a lookup]."),
         key("payer", Kind::TEXT, "The account that pays [default: wallet:0]."),
-        key("payee", Kind::TEXT, "The account that is paid [default: wallet:1]."),
+        key(
+            "payee",
+            Kind::TEXT,
+            "The account that is paid, in a batch by its first movement [default: wallet:1].",
+        ),
         key("amount", Kind::count(1, 1_000_000_000), "The amount, in minor units of EUR [default: 1]."),
-        key("count", Kind::count(1, 10_000), "The number of movements in a batch [default: 3]."),
+        key("exchange", Kind::BOOL, "Makes the payee pay 1 minor unit of USD in return."),
+        key(
+            "count",
+            Kind::count(1, 10_000),
+            "The number of movements in a batch [default: 3], or the most lines of a statement.",
+        ),
+        key(
+            "before_line",
+            Kind::count(1, i64::MAX.unsigned_abs()),
+            "Reads a statement up to the line before this one.",
+        ),
+        key(
+            "until_ms",
+            Kind::count(0, i64::MAX.unsigned_abs()),
+            "Reads a statement up to this Unix time in milliseconds.",
+        ),
+        key("after_account", Kind::TEXT, "Lists the balances that follow this account."),
+        key("settled", Kind::BOOL, "Makes `recover` and `journal` take the scope's last settled session."),
+        key(
+            "from_start",
+            Kind::BOOL,
+            "Reads the feed of settlements from its start, instead of continuing it.",
+        ),
         key(
             "account",
             Kind::TEXT,
@@ -150,6 +179,10 @@ impl OperationRow {
 
     pub(crate) fn named(name: &str) -> Option<&'static Self> {
         OPERATIONS.iter().find(|row| row.name == name)
+    }
+
+    pub(crate) fn takes(&self, argument: &str) -> bool {
+        self.arguments.contains(&argument)
     }
 
     /// Whether any host runs the part that the operation uses.
@@ -228,10 +261,10 @@ pub(super) fn check_names(args: &Args) -> Option<Objection> {
         return objection("key", format!("the key {why}"), "write a key such as \"order-1\"");
     }
 
-    for key in ["payer", "payee", "account"] {
+    for key in ["payer", "payee", "account", "after_account"] {
         let problem = match args.text(key).map(Account::new) {
             Some(Err(why)) => format!("the account {why}"),
-            Some(Ok(account)) if account.is_own() && key != "account" => {
+            Some(Ok(account)) if account.is_own() && ["payer", "payee"].contains(&key) => {
                 format!("only the ledger itself posts to {account}")
             }
             Some(Ok(_)) | None => continue,

@@ -130,6 +130,7 @@ pub(crate) const TABLE: &[Properties] = &[
     row("accept_loss", Role::Command),
     row("backup_store", Role::Command),
     row("confirm_clock", Role::Command),
+    row("burst", Role::Workload),
     row("call", Role::Workload),
     row("state_folder", Role::Workload).needs(Needs::WholeNode(Omission::Skipped)),
     row("takeover", Role::Workload),

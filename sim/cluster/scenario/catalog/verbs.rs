@@ -267,6 +267,16 @@ const NETTING: &[Verb] = &[
         ..Verb::PLAIN
     },
     Verb {
+        name: "burst",
+        keys: &[
+            need("count", Kind::count(1, 10_000), "The number of payments."),
+            need("interval", Kind::DURATION, "The time between two of them."),
+        ],
+        example: "burst = { count = 20, interval = \"25ms\" }",
+        doc: "Makes the clients of the first `transfer` workload send extra payments, beginning at once.",
+        ..Verb::PLAIN
+    },
+    Verb {
         name: "evict",
         keys: &[WHO],
         example: "evict = \"b\"",

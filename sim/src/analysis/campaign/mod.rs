@@ -11,6 +11,7 @@ mod finding;
 mod generator;
 mod kept;
 mod play;
+mod promises;
 mod rate;
 mod report;
 mod storage;
@@ -28,6 +29,9 @@ pub use self::generator::{Draws, Generator, Prober, Steered, Stops, Tester};
 pub use self::kept::Kept;
 pub(crate) use self::play::play_limited;
 pub use self::play::{Job, Plan, Progress, Wish, play};
+pub(crate) use self::promises::PromiseRow;
+#[doc(hidden)]
+pub use self::promises::{PromiseResult, Promises, Timing};
 pub(crate) use self::rate::{measure, seeds_unmeasured};
 pub(crate) use self::report::CRASH_POINT;
 pub use self::report::{FORMAT, GOALS_FROM_SEEDS, MergeError, Report, Terms, Totals};

@@ -12,6 +12,7 @@ use serde_json::Value;
 
 use super::exits::SupervisedExits;
 use super::failed::{Failed, include};
+use super::promises::Promises;
 use super::storage::Storage;
 use super::survival::Survival;
 use super::tested::{Coverage, Tested};
@@ -127,6 +128,9 @@ pub struct Report {
     pub(crate) supervised_exits: SupervisedExits,
     #[serde(default, skip_serializing_if = "Survival::is_empty")]
     pub(crate) survival: Survival,
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Promises::is_empty")]
+    pub promises: Promises,
     /// The steps that waited in vain in the drills that are to be saved as examples, by seed.
     #[serde(skip)]
     pub(crate) unfired: BTreeMap<u64, Vec<usize>>,
@@ -239,6 +243,7 @@ impl Report {
             interrupted: Vec::new(),
             supervised_exits: SupervisedExits::default(),
             survival: Survival::default(),
+            promises: Promises::default(),
             unfired: BTreeMap::new(),
         }
     }
@@ -259,6 +264,7 @@ impl Report {
         }
         self.supervised_exits.add(tested);
         self.survival.add(tested);
+        self.promises.add(&tested.promises);
 
         let gaps = self.unchecked.0.values().map(|gap| gap.first_seed);
         let mut examples = gaps.chain(self.supervised_exits.0.values().map(|exit| exit.seed));
@@ -378,6 +384,7 @@ impl Report {
         self.storage.merge(&other.storage);
         self.supervised_exits.merge(other.supervised_exits);
         self.survival.merge(other.survival);
+        self.promises.merge(other.promises);
         self.changed_files = ChangedFiles::union(self.changed_files.take(), other.changed_files);
         self.interrupted.extend(other.interrupted);
         self.interrupted.sort_unstable();
@@ -415,6 +422,7 @@ impl Report {
                 ("the version", report.version.clone()),
                 ("the back end", report.backend.clone()),
                 ("the profile", report.profile.clone()),
+                ("the number of promises", report.promises.0.len().to_string()),
                 ("the scenario file's hash", report.like_digest.clone().unwrap_or_else(|| "none".to_owned())),
                 ("the mix of engines and wires", report.mix.to_string()),
                 ("the sabotage", report.sabotage.clone().unwrap_or_else(none)),

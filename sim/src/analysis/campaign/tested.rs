@@ -9,6 +9,7 @@ use firedrill_world::HostIx;
 use serde::{Deserialize, Serialize};
 
 use super::failed::Found;
+use super::promises::PromiseResult;
 use super::storage::StorageFaults;
 use crate::analysis::shrink::Symptoms;
 use crate::analysis::steer::Reached;
@@ -48,6 +49,8 @@ pub struct Tested {
     pub reached: Option<Reached>,
     /// What its verdict rests on.
     pub basis: Basis,
+    #[doc(hidden)]
+    pub promises: Vec<PromiseResult>,
     pub(crate) facts: Option<Box<Found>>,
     pub(crate) symptoms: Symptoms,
     pub(crate) fate: Fate,

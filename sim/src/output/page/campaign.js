@@ -1,6 +1,6 @@
 // The page of a campaign: what the system survived, the findings, the checks, and the coverage.
 
-const { report, survival, findings, endless, goals, folder, program, conclusion, held, system, caveats } = data;
+const { report, survival, promises, findings, endless, goals, folder, program, conclusion, held, system, caveats } = data;
 const played = report.totals.seeds;
 const failing = report.failures.reduce((sum, failed) => sum + failed.seeds.length, 0);
 
@@ -63,6 +63,23 @@ function survivalTable() {
     make("h2", {}, "What the system survived", make("small", {}, "numbers count drills; – means that a situation does not apply")),
     make("div", { class: "sides" }, make("div", { class: "grid" }, table),
       make("div", { class: "remarks" }, survival.failures.map(failingCell), survival.notes.map((note) => make("p", { class: "about" }, note)))));
+}
+
+/** The documented promises, each with its slowest time beside its deadline. */
+function promiseTable() {
+  if (!promises) return null;
+
+  const marks = { kept: "✓ ", broken: "✗ ", not_tried: "" };
+  const row = ({ name, claim, source, standing, result, slowest, deadline }) => make("tr", {},
+    make("th", { scope: "row", title: `${name} (${source})` }, claim), make("td", { class: standing }, marks[standing] + result),
+    make("td", {}, slowest), make("td", {}, deadline));
+  const brokenFirst = [...promises.rows].sort((one, other) => (other.standing === "broken") - (one.standing === "broken"));
+
+  return make("section", { class: "cover", id: "promises" },
+    make("h2", {}, "Promises", make("small", {}, `${promises.summary}; the slowest time is the one closest to its own deadline`)),
+    make("table", {},
+      make("thead", {}, make("tr", {}, ["promise", "drills", "slowest", "deadline"].map((name) => make("th", { scope: "col" }, name)))),
+      make("tbody", {}, brokenFirst.map(row))));
 }
 
 function failingCell({ name, seed, headline, command, scenario }) {
@@ -148,7 +165,7 @@ document.body.append(make("main", {},
     make("p", { class: "about" }, kinds ? `${many(failing, "seed")} of ${count(played)} failed.` : passed ? `${many(played, "drill")} drawn from seeds: ${held}.` : "Nothing failed, but not every check ran.")),
   make("div", { class: "facts" }, facts.map(([name, value]) => make("span", {}, `${name} `, make("b", {}, value)))),
   caveats.map((caveat) => make("p", { class: "about" }, `Warning: ${caveat}`)),
-  survivalTable(), seedRow(), findings.map(failureCard), properties(),
+  promiseTable(), survivalTable(), seedRow(), findings.map(failureCard), properties(),
   make("div", { id: "gave-up" }, coverage("Guarantees that drills did without", "number of drills", report.basis.gave_up ?? {})),
   make("div", { id: "warnings" }, coverage("Warnings and skipped checks", "number of drills", report.basis.skipped)),
   make("div", { class: "columns" }, goalList()),

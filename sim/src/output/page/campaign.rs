@@ -5,6 +5,7 @@ use serde_json::json;
 use super::{COMMON, html};
 use crate::analysis::campaign::{Report, Terms};
 use crate::model::record::Conclusion;
+use crate::output::promises::PromiseTable;
 use crate::output::survival::SurvivalTable;
 
 /// The page of one campaign, or of all its shards merged. `folder` has its findings, and `program` is the command.
@@ -35,6 +36,7 @@ pub(crate) fn page_with_verdict(
     let survival = SurvivalTable::new(&report.survival, |kept, _| {
         Some(format!("{program} run {folder}/{}.toml", kept?.name))
     });
-    let data = json!({ "report": report, "survival": survival, "findings": findings, "endless": endless, "goals": goals, "folder": folder, "conclusion": conclusion, "held": report.basis.held(), "system": crate::model::text::say::system(&report.backend), "caveats": report.caveats(), "program": program });
+    let promises = PromiseTable::new(&report.promises);
+    let data = json!({ "report": report, "survival": survival, "promises": promises, "findings": findings, "endless": endless, "goals": goals, "folder": folder, "conclusion": conclusion, "held": report.basis.held(), "system": crate::model::text::say::system(&report.backend), "caveats": report.caveats(), "program": program });
     html(format!("fuzz {}", report.profile).trim_end(), &data, &[COMMON, include_str!("campaign.js")])
 }

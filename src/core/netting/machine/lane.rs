@@ -71,8 +71,13 @@ impl Lane {
         }
     }
 
+    /// Whether a request of it is under way.
+    pub(super) const fn is_busy(&self) -> bool {
+        self.busy
+    }
+
     /// Whether somebody wants something of it.
-    fn is_wanted(&self) -> bool {
+    pub(super) fn is_wanted(&self) -> bool {
         !self.waiting.is_empty() || !self.opening.is_empty()
     }
 }

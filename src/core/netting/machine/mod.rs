@@ -20,6 +20,7 @@
 
 mod batch;
 mod credit;
+mod invariants;
 mod lane;
 mod settling;
 mod sweep;

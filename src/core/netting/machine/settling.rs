@@ -86,6 +86,11 @@ impl Settling {
         all.filter(|session| session.is_of(scope)).max().cloned()
     }
 
+    /// How many have a request under way.
+    pub(super) fn running(&self) -> usize {
+        self.running.len()
+    }
+
     /// When the next one has rested.
     pub(super) fn next_retry(&self) -> Option<Instant> {
         self.resting.front().map(|(at, _)| *at)

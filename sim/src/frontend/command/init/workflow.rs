@@ -105,7 +105,7 @@ pub(super) fn workflow(subject: Subject<'_>, source: Option<&Git>, build: Option
         Subject::Cluster(drill) => Scripts::of_command(
             "firedrill",
             "firedrill run scenarios --format github",
-            &format!("fuzz {drill} --engine turmoil --faults partition"),
+            &format!("fuzz {drill} --profile promises"),
         ),
         Subject::Programs(drill) => {
             let kept = subject.regressions();

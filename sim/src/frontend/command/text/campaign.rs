@@ -13,6 +13,7 @@ use crate::frontend::command::json;
 use crate::frontend::command::shell::quoted;
 use crate::model::record::Conclusion;
 use crate::model::text::say::{self, count, span};
+use crate::output::promises::PromiseTable;
 use crate::output::results::Format;
 use crate::output::terminal;
 use crate::output::terminal::style::{BAD, FAINT, GOOD, STRONG, paint, plural};
@@ -39,7 +40,8 @@ pub(in crate::frontend::command) fn tell(
         Format::Junit | Format::Sarif | Format::Github => {}
     }
     report.refused.iter().try_for_each(|why| write!(err, "{why}"))?;
-    let overview = result.survival().map(|table| table.markdown()).unwrap_or_default();
+    let mut overview = result.survival().map(|table| table.markdown()).unwrap_or_default();
+    overview.extend(PromiseTable::new(&report.promises).map(|table| table.markdown()));
     publish_with(format, &result.results(), &overview, out, err)
 }
 
@@ -131,6 +133,9 @@ impl Display for Page<'_> {
         }
 
         if let Some(table) = result.survival() {
+            table.write(f, cells)?;
+        }
+        if let Some(table) = PromiseTable::new(&report.promises) {
             table.write(f, cells)?;
         }
         self.verdict(f)

@@ -5,18 +5,18 @@ use std::time::Duration;
 
 use crate::scenario::catalog::action;
 use crate::scenario::model::{
-    Action, HostIx, LinkSpec, Scenario, Span, Start, Step, StoreSpec, StoreState, Target, Value,
+    Action, HostIx, LinkSpec, Moment, Scenario, Span, Start, Step, StoreSpec, StoreState, Target, Value,
 };
 
 /// A place for drawn values, which are in no file.
-pub(super) const NOWHERE: Span = Span { file: 0, start: 0, end: 0 };
+pub(crate) const NOWHERE: Span = Span { file: 0, start: 0, end: 0 };
 
 /// A step to be.
-pub(super) struct Planned {
-    pub(super) at_ms: u64,
+pub(crate) struct Planned {
+    pub(crate) at_ms: u64,
     /// How long its fault lasts; without it, until it is ended otherwise, or for good.
-    pub(super) lasts_ms: Option<u64>,
-    pub(super) action: Action,
+    pub(crate) lasts_ms: Option<u64>,
+    pub(crate) action: Action,
 }
 
 impl Planned {
@@ -37,7 +37,7 @@ impl Planned {
 }
 
 /// The steps of a drill of `limit_ms`, in order.
-pub(super) fn steps(limit_ms: u64, mut planned: Vec<Planned>) -> Vec<Step> {
+pub(crate) fn steps(limit_ms: u64, mut planned: Vec<Planned>) -> Vec<Step> {
     // What would fire at the end or after it is not part of the drill.
     planned.retain(|planned| planned.at_ms < limit_ms);
     planned.sort_by_key(|planned| planned.at_ms);
@@ -45,7 +45,7 @@ pub(super) fn steps(limit_ms: u64, mut planned: Vec<Planned>) -> Vec<Step> {
 }
 
 /// The drill that a profile drew from a seed, as far as its steps go: its hosts, its net and its clients are the profile's.
-pub(super) fn drill(profile: &str, seed: u64, limit_ms: u64, planned: Vec<Planned>) -> Scenario {
+pub(crate) fn drill(profile: &str, seed: u64, limit_ms: u64, planned: Vec<Planned>) -> Scenario {
     Scenario {
         name: format!("{profile}-{seed}"),
         about: format!("Drawn by the {profile} profile from seed {seed}."),
@@ -66,12 +66,12 @@ pub(super) fn drill(profile: &str, seed: u64, limit_ms: u64, planned: Vec<Planne
 }
 
 /// This host.
-pub(super) fn one(host: HostIx) -> Target {
+pub(crate) fn one(host: HostIx) -> Target {
     Target::Hosts(vec![host])
 }
 
 /// Hosts reach the store of the netting so.
-pub(super) fn store(on: Target, spec: StoreSpec) -> Action {
+pub(crate) fn store(on: Target, spec: StoreSpec) -> Action {
     let state = match spec.state {
         StoreState::Works => None,
         StoreState::Away => Some("away"),
@@ -83,4 +83,48 @@ pub(super) fn store(on: Target, spec: StoreSpec) -> Action {
     let latency = (!spec.latency.is_zero()).then_some(spec.latency);
     let store = action("store").with_some("state", state).with_some("share", share);
     store.with_some("latency", latency).with("on", on)
+}
+
+/// A step that makes one call.
+pub(crate) fn call(op: &str) -> Action {
+    action("call").with("op", op)
+}
+
+/// A step that enables take-over.
+pub(crate) fn takeover() -> Action {
+    action("takeover").with("enable", Value::Truth(true))
+}
+
+pub(crate) fn limit_ms(drill: &Scenario) -> u64 {
+    u64::try_from(drill.time_limit.as_millis()).unwrap_or(u64::MAX)
+}
+
+/// Adds a step that repeats until shortly before `end_ms`.
+pub(crate) fn repeat(drill: &mut Scenario, action: Action, at_ms: u64, every_ms: u64, end_ms: u64) {
+    for step in steps(end_ms.saturating_sub(every_ms), vec![Planned { at_ms, lasts_ms: None, action }]) {
+        let every = Some(Duration::from_millis(every_ms));
+        insert(drill, Step { every, until: Some(Duration::from_millis(end_ms - 1)), ..step });
+    }
+}
+
+/// Adds a step with a fixed time in its place.
+pub(crate) fn insert(drill: &mut Scenario, step: Step) {
+    let time = |step: &Step| if let Start::At(at) = step.start { Some(at) } else { None };
+    let index = drill.steps.iter().position(|other| time(other) > time(&step)).unwrap_or(drill.steps.len());
+
+    for other in &mut drill.steps {
+        if let Start::AfterStep(earlier, _) = &mut other.start
+            && earlier.0 >= index
+        {
+            earlier.0 += 1;
+        }
+    }
+    for moment in drill.expects.iter_mut().flat_map(|expect| [&mut expect.from, &mut expect.until]) {
+        if let Some(Moment::Step(named)) = moment
+            && named.0 >= index
+        {
+            named.0 += 1;
+        }
+    }
+    drill.steps.insert(index, step);
 }

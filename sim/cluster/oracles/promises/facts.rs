@@ -1,0 +1,697 @@
+//! What was done to the nodes, and what a caller would see on each of them.
+
+use std::time::Duration;
+
+use firedrill_core::id::{CounterName, NodeId};
+use firedrill_core::io::{Command, Event};
+use firedrill_core::issuance::event::IssuanceEvent;
+use firedrill_core::issuance::window::Window;
+use firedrill_core::netting::machine::Call;
+use firedrill_core::node::Node;
+use firedrill_core::time::Instant;
+use firedrill_core::wire::Reject;
+
+use super::episode::{Before, Change, Episode};
+use super::host_set::HostSet;
+use super::ledger::Ledger;
+use super::settings::{Platform, Settings, before, is_uniform, millis, seconds};
+use crate::engine::api::Health;
+use crate::engine::{Cause, Fault, OwnFault, Step};
+use crate::oracles::subsystem::Subsystem;
+use crate::scenario::model::{DiskHealth, HostIx, Scenario};
+use crate::truth::look::Changed;
+use crate::truth::world::World;
+
+/// A refutation can raise an incarnation by this much above the clock, and a restart within that time has to refute it again.
+const REFUTATION_LEAD: Duration = millis(1_100);
+/// A clock that is off by less than a tick is right.
+const CLOCK_ERROR_MAX_US: u64 = 750_000;
+/// An increment is traced only while the tables of counters have room.
+const COUNTERS_TRACED_MAX: usize = 32;
+
+/// The state of a node's issuance, as `/lease` and `/health` show it.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Lease {
+    pub(super) holder: Option<HostIx>,
+    pub(super) is_issuer: bool,
+    pub(super) tip: Option<Window>,
+    pub(super) reports_standstill: bool,
+}
+
+/// One boot of a host.
+#[derive(Debug, Clone, Default)]
+pub(super) struct Process {
+    pub(super) booted_at: Instant,
+    /// Its boot, or the end of its last pause.
+    pub(super) awake_since: Instant,
+    pub(super) stopped_at: Option<Instant>,
+    pub(super) goodbye_at: Option<Instant>,
+    pub(super) down_at: Option<Instant>,
+    pub(super) is_issuance_paused: bool,
+
+    /// It includes the node itself.
+    pub(super) view: HostSet,
+    pub(super) first_peer_at: Option<Instant>,
+    pub(super) has_caught_up: bool,
+    /// What the core contributes to readiness.
+    pub(super) is_ready: bool,
+    pub(super) lease: Lease,
+    pub(super) tip_rose_at: Instant,
+    pub(super) sealed_at: Option<Instant>,
+    /// The nodes among which it places scopes.
+    pub(super) owners: HostSet,
+    /// Only a whole node with netting has this.
+    pub(super) health: Option<Health>,
+}
+
+#[derive(Debug, Clone, Default)]
+pub(super) struct Host {
+    /// The running boot, or else the last one.
+    pub(super) process: Process,
+    pub(super) boots: u32,
+    /// When its previous boot was killed or told to stop, and for how long the host was down then.
+    pub(super) last_ending_at: Option<Instant>,
+    pub(super) last_downtime: Option<Duration>,
+    pub(super) has_bad_disk: bool,
+    /// When its disk, or the operator's pause of its issuance, last changed.
+    pub(super) changed_at: Instant,
+    /// The hosts that its frames do not reach.
+    cut_from: HostSet,
+    /// How the pending start differs from a plain one.
+    next_boot: Option<Change>,
+}
+
+/// An increment or a row that is followed until every node has it.
+#[derive(Debug, Clone)]
+pub(super) struct Tracer<T> {
+    pub(super) at: Instant,
+    pub(super) origin: HostIx,
+    pub(super) reached: HostSet,
+    value: T,
+}
+
+#[derive(Debug)]
+pub(super) struct Facts {
+    pub(super) now: Instant,
+    pub(super) settings: Settings,
+    pub(super) hosts: Vec<Host>,
+    pub(super) ids: Vec<NodeId>,
+    pub(super) running: HostSet,
+    paused: HostSet,
+    stopping: HostSet,
+
+    pub(super) is_uniform: bool,
+    /// The hosts whose cluster secret is not that of the first host.
+    pub(super) strangers: HostSet,
+    /// The windows that were issued before the drill.
+    pub(super) issued: u64,
+    /// The hosts that run from the start. In a uniform cluster, they are the seeds of all hosts.
+    pub(super) seeds: HostSet,
+    pub(super) has_seed_names: bool,
+    /// Each of these changes for good with the first fault of its kind.
+    pub(super) has_plain_network: bool,
+    pub(super) has_right_rates: bool,
+    pub(super) has_right_clocks: bool,
+    pub(super) has_all_rows: bool,
+    has_moved: bool,
+    pub(super) has_strangers: bool,
+    pub(super) has_had_absence: bool,
+    has_outgrown: bool,
+
+    pub(super) gossip: Episode,
+    pub(super) issuance: Episode,
+    /// From when on no connection can be dead because of an earlier fault.
+    calm_from: Instant,
+    has_good_links: bool,
+    /// Since when every running node has exactly the running nodes in view.
+    pub(super) agreed_since: Option<Instant>,
+    pub(super) refused_mac_at: Option<Instant>,
+    pub(super) increment: Option<Tracer<(CounterName, u64)>>,
+    pub(super) row: Option<Tracer<Window>>,
+    pub(super) ledger: Ledger,
+}
+
+/// What conditions ask.
+impl Facts {
+    pub(super) fn process(&self, host: HostIx) -> &Process {
+        &self.hosts[host.0].process
+    }
+
+    /// The nodes that run, and are neither paused nor shutting down.
+    pub(super) const fn active(&self) -> HostSet {
+        self.running.minus(self.paused).minus(self.stopping)
+    }
+
+    pub(super) fn all(&self) -> HostSet {
+        (0..self.hosts.len()).map(HostIx).collect()
+    }
+
+    /// The number of boots of all hosts so far.
+    pub(super) fn boots(&self) -> usize {
+        self.hosts.iter().map(|host| host.boots as usize).sum()
+    }
+
+    /// Whether any node finds these hosts by itself, even after it has forgotten them.
+    pub(super) const fn are_seeds(&self, hosts: HostSet) -> bool {
+        hosts.minus(self.seeds).is_empty()
+    }
+
+    /// Whether a fault acts on any link.
+    pub(super) const fn is_cut(&self) -> bool {
+        !self.has_good_links
+    }
+
+    pub(super) const fn is_paused(&self, host: HostIx) -> bool {
+        self.paused.contains(host)
+    }
+
+    /// Whether the bounds of gossip apply as the manual states them.
+    pub(super) fn is_plain(&self) -> bool {
+        // A probe has to come back in time, and a slower network makes healthy nodes suspect.
+        let is_prompt = self.settings.delay * 2 <= self.settings.push
+            && (self.settings.issuance.is_none() || self.settings.delay * 4 <= self.settings.probe());
+        self.is_uniform && self.has_plain_network && self.has_right_rates && !self.has_outgrown && is_prompt
+    }
+
+    pub(super) fn are_views_complete(&self) -> bool {
+        self.agreed_since.is_some()
+    }
+
+    /// Since when all running nodes have been connected, and nothing has happened to them.
+    pub(super) fn settled_since(&self) -> Option<Instant> {
+        let since = self.agreed_since?.max(self.calm_from).max(self.gossip.changed_at);
+        let is_whole = self.is_plain() && self.has_good_links && !self.has_moved;
+        (is_whole && since <= self.now).then_some(since)
+    }
+
+    /// The running nodes on this host's side of a partition. None if any link is cut in one direction only, or a node bridges the sides.
+    pub(super) fn side_of(&self, host: HostIx) -> Option<HostSet> {
+        let side = |host: HostIx| self.running.minus(self.hosts[host.0].cut_from);
+        let is_clean = |one: HostIx| side(one).iter().all(|other| side(other) == side(one));
+        self.running.iter().all(is_clean).then(|| side(host))
+    }
+
+    pub(super) fn is_eligible(&self, host: HostIx) -> bool {
+        let Some(issuance) = &self.settings.issuance else { return false };
+        issuance.eligible.is_empty() || issuance.eligible.contains(&self.ids[host.0])
+    }
+
+    pub(super) fn is_configured_issuer(&self, host: HostIx) -> bool {
+        self.settings.issuance.as_ref().is_some_and(|issuance| issuance.issuer == self.ids[host.0])
+    }
+
+    /// What this many windows issue, in minor units of the credited currency.
+    pub(super) fn minor_units(&self, windows: u64) -> u128 {
+        let rate = self.settings.issuance.as_ref().map_or(0, |issuance| issuance.rate.units());
+        let credit = self.settings.netting.as_ref().and_then(|netting| netting.credit.as_ref());
+        let places = credit.map_or(0, |credit| u32::from(credit.places));
+        rate.saturating_mul(windows.into()) / 10_u128.pow(12_u32.saturating_sub(places))
+    }
+
+    /// Whether the supply can outgrow the credited currency during the drill, at two windows a second.
+    pub(super) fn may_exhaust_currency(&self) -> bool {
+        let windows = self.issued + self.now.as_micros() / 500_000 + 100;
+        self.minor_units(windows) > (i64::MAX / 2).cast_unsigned().into()
+    }
+
+    /// Whether any of these nodes has sealed a row after that moment.
+    pub(super) fn has_sealed(&self, hosts: HostSet, after: Instant) -> bool {
+        hosts.iter().any(|host| self.process(host).sealed_at > Some(after))
+    }
+
+    /// The holder, if exactly one node is the issuer and all running nodes name it.
+    pub(super) fn sole_issuer(&self) -> Option<HostIx> {
+        let issuers = self.running.filter(|host| self.process(host).lease.is_issuer);
+        let issuer = issuers.iter().next().filter(|_| issuers.len() == 1)?;
+        self.running.iter().all(|host| self.process(host).lease.holder == Some(issuer)).then_some(issuer)
+    }
+
+    fn healthy_gossip(&self) -> Option<Before> {
+        self.settled_since()?;
+        if self.running.is_empty() || !self.running.iter().all(|host| self.process(host).has_caught_up) {
+            return None;
+        }
+
+        let newest = self.running.iter().map(|host| self.process(host).awake_since).max()?;
+        let agreed_for = self.now.since(self.agreed_since?);
+        Some(Before { running: self.running, holder: None, uptime: self.now.since(newest), agreed_for })
+    }
+
+    fn healthy_issuance(&self, gossip: Before) -> Option<Before> {
+        let config = self.settings.issuance.as_ref()?;
+        let holder = self.sole_issuer()?;
+        let sealed_at = self.process(holder).sealed_at?;
+
+        let is_fit = |host: HostIx| {
+            let Host { process, has_bad_disk, .. } = &self.hosts[host.0];
+            process.is_ready && !process.is_issuance_paused && !has_bad_disk
+        };
+        let is_sealing = sealed_at > self.issuance.changed_at
+            && self.now.since(sealed_at) <= self.settings.window() + self.settings.lag();
+
+        // An election or a claim that an earlier fault has started may still be under way.
+        let aftermath = self.settings.silence() + self.settings.pull() + self.settings.fence() * 3;
+        let is_over = self
+            .issuance
+            .changes
+            .iter()
+            .all(|change| !matches!(change, Change::Kill(_)) && change.is_plain_restart())
+            || self.now.since(self.issuance.changed_at) > aftermath;
+
+        let is_sound = config.failover && self.has_right_clocks && self.has_all_rows;
+        (is_sound && is_sealing && is_over && self.running.iter().all(is_fit))
+            .then_some(Before { holder: Some(holder), ..gossip })
+    }
+}
+
+/// What the drill does.
+impl Facts {
+    pub(super) fn new(scenario: &Scenario, platform: Platform) -> Self {
+        let hosts = &scenario.hosts;
+        let net = scenario.net;
+        let has_other_secret = |host: &HostIx| hosts[host.0].config.secret != hosts[0].config.secret;
+
+        Self {
+            now: Instant::ZERO,
+            settings: Settings::new(hosts, &net, platform),
+            hosts: vec![Host::default(); hosts.len()],
+            ids: hosts.iter().map(|host| host.id.clone()).collect(),
+            running: HostSet::default(),
+            paused: HostSet::default(),
+            stopping: HostSet::default(),
+            is_uniform: is_uniform(scenario),
+            strangers: (0..hosts.len()).map(HostIx).filter(has_other_secret).collect(),
+            issued: hosts[0].issued,
+            seeds: (0..hosts.len()).map(HostIx).filter(|host| hosts[host.0].from_start).collect(),
+            has_seed_names: scenario.seeds_by_name,
+            has_plain_network: net.loss_ppm == 0 && net.reorder_ppm == 0 && net.bandwidth.is_none(),
+            has_right_rates: true,
+            has_right_clocks: hosts
+                .iter()
+                .all(|host| host.wall_offset_us.unsigned_abs() <= CLOCK_ERROR_MAX_US),
+            has_all_rows: true,
+            has_moved: false,
+            has_strangers: false,
+            has_had_absence: false,
+            has_outgrown: false,
+            gossip: Episode::default(),
+            issuance: Episode::default(),
+            calm_from: Instant::ZERO,
+            has_good_links: true,
+            agreed_since: None,
+            refused_mac_at: None,
+            increment: None,
+            row: None,
+            ledger: Ledger::new(hosts.len()),
+        }
+    }
+
+    fn record(&mut self, change: Change) {
+        let gossip = self.healthy_gossip();
+        let issuance = gossip.and_then(|gossip| self.healthy_issuance(gossip));
+        self.issuance.record(self.now, change, issuance);
+        if !change.concerns_gossip() {
+            return;
+        }
+
+        self.gossip.record(self.now, change, gossip);
+        if !change.is_plain_restart() {
+            self.has_had_absence = true;
+
+            // A write times out, then a dial, and then the back-off has to pass.
+            let dead_links = if self.settings.platform.has_connections { seconds(2) } else { Duration::ZERO };
+            self.calm_from = self.calm_from.max(self.now.after(dead_links + self.settings.rounds(4)));
+        }
+    }
+
+    fn update_agreement(&mut self) {
+        let is_complete = |host: HostIx| self.process(host).view == self.running;
+        let agree = self.active() == self.running && self.running.iter().all(is_complete);
+        self.agreed_since = if agree { self.agreed_since.or(Some(self.now)) } else { None };
+    }
+
+    /// The world knows of the fault already.
+    pub(super) fn fault(&mut self, world: &World, fault: &Fault) {
+        if let Some(change) = self.change_by(world, fault) {
+            self.record(change);
+        }
+        self.apply(fault);
+
+        self.has_good_links = world.quiet_since().is_some();
+        self.settings.delay = world.frame_delay_max();
+        if let Some(stale_at) = world.stale_at() {
+            self.calm_from =
+                self.calm_from.max(stale_at.after(self.settings.suspicion + self.settings.rounds(4)));
+        }
+        self.update_agreement();
+    }
+
+    /// None for a fault without an effect on nodes. A start counts when the node boots.
+    fn change_by(&self, world: &World, fault: &Fault) -> Option<Change> {
+        let if_running = |host: &HostIx, change| self.running.contains(*host).then_some(change);
+
+        match fault {
+            Fault::Kill(host) => if_running(host, Change::Kill(*host)),
+            Fault::Stop(host) if self.active().contains(*host) => Some(Change::Stop(*host)),
+            Fault::Pause(host) if self.active().contains(*host) => Some(Change::Pause(*host)),
+            Fault::Resume(host) => self.paused.contains(*host).then_some(Change::Resume(*host)),
+            Fault::Block(_) => Some(Change::Cut),
+            Fault::Unblock(_) => Some(Change::Heal),
+            Fault::Disk { host, disk: DiskHealth::GOOD } => Some(Change::DiskWorks(*host)),
+            Fault::Disk { host, disk: DiskHealth::Dead | DiskHealth::Full(Duration::ZERO) } => {
+                Some(Change::DiskFails(*host))
+            }
+            Fault::ClockStep { host, by_us } => Some(Change::ClockStep(*host, *by_us)),
+            Fault::Own(OwnFault::HalfOpen(_)) => Some(Change::HalfOpen),
+            Fault::Own(OwnFault::Secrets { .. }) if self.are_secrets_shared(world) => Some(Change::Rotate),
+            Fault::Start { .. } | Fault::Own(OwnFault::Store(_)) => None,
+            Fault::Stop(_)
+            | Fault::Pause(_)
+            | Fault::Disk { .. }
+            | Fault::Hold(_)
+            | Fault::Release(_)
+            | Fault::Sift { .. }
+            | Fault::Link(..)
+            | Fault::Corrupt(..)
+            | Fault::ClockRate { .. }
+            | Fault::ClockFreeze { .. }
+            | Fault::Replay { .. }
+            | Fault::Own(OwnFault::Secrets { .. } | OwnFault::Forge { .. } | OwnFault::Flood { .. }) => {
+                Some(Change::Other)
+            }
+        }
+    }
+
+    /// Whether every host accepts every frame that can be in transit.
+    fn are_secrets_shared(&self, world: &World) -> bool {
+        let secrets = world.secrets();
+        let earliest = before(self.now, self.settings.delay * 2);
+        let just_after = self.now.after(Duration::from_micros(1));
+        let hosts = || (0..self.hosts.len()).map(HostIx);
+
+        hosts().all(|sender| {
+            let mut versions =
+                secrets.versions(sender, earliest).start..secrets.versions(sender, just_after).end;
+            versions.all(|version| {
+                hosts().all(|to| secrets.may_accept(to, just_after, sender, version..version + 1))
+            })
+        })
+    }
+
+    fn apply(&mut self, fault: &Fault) {
+        let now = self.now;
+
+        match fault {
+            Fault::Stop(host) if self.running.contains(*host) => {
+                self.stopping = self.stopping.with(*host);
+                self.hosts[host.0].process.stopped_at.get_or_insert(now);
+            }
+            Fault::Pause(host) => self.paused = self.paused.with(*host),
+            Fault::Resume(host) if self.paused.contains(*host) => {
+                self.paused = self.paused.without(*host);
+                self.hosts[host.0].process.awake_since = now;
+            }
+            Fault::Start { host, wall_step_us, addr, lose_disk } => {
+                self.paused = self.paused.without(*host);
+                self.hosts[host.0].next_boot = match (wall_step_us, addr, lose_disk) {
+                    (None, None, false) => None,
+                    (Some(by_us), None, false) => Some(Change::Reboot(*host, *by_us)),
+                    (None, Some(_), false) => Some(Change::Move(*host)),
+                    (None, None, true) => Some(Change::Wipe(*host)),
+                    _ => Some(Change::Other),
+                };
+                self.has_all_rows &= !lose_disk;
+            }
+            Fault::Block(ways) | Fault::Unblock(ways) => {
+                for (from, to) in ways {
+                    let cut = &mut self.hosts[from.0].cut_from;
+                    *cut = if matches!(fault, Fault::Block(_)) { cut.with(*to) } else { cut.without(*to) };
+                }
+            }
+            Fault::Disk { host, disk } => {
+                self.hosts[host.0].has_bad_disk = *disk != DiskHealth::GOOD;
+                self.hosts[host.0].changed_at = now;
+                self.has_all_rows &= !matches!(disk, DiskHealth::Unsynced(_));
+            }
+            Fault::ClockStep { .. } | Fault::ClockFreeze { .. } => self.has_right_clocks = false,
+            Fault::ClockRate { .. } => {
+                self.has_right_clocks = false;
+                self.has_right_rates = false;
+            }
+            Fault::Own(OwnFault::Forge { .. } | OwnFault::Flood { .. }) => self.has_strangers = true,
+            Fault::Own(OwnFault::Secrets { .. }) => {
+                self.has_plain_network &= self.gossip.changes.last() == Some(&Change::Rotate);
+            }
+            Fault::Stop(_)
+            | Fault::Resume(_)
+            | Fault::Kill(_)
+            | Fault::Hold(_)
+            | Fault::Release(_)
+            | Fault::Sift { .. }
+            | Fault::Link(..)
+            | Fault::Corrupt(..)
+            | Fault::Replay { .. }
+            | Fault::Own(_) => {}
+        }
+    }
+
+    pub(super) fn down(&mut self, host: HostIx) {
+        self.running = self.running.without(host);
+        self.paused = self.paused.without(host);
+        self.stopping = self.stopping.without(host);
+        self.hosts[host.0].process.down_at = Some(self.now);
+        self.update_agreement();
+    }
+}
+
+/// Which promises a step may have affected.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Affected {
+    None,
+    Only(Subsystem),
+    All,
+}
+
+impl Affected {
+    fn and(self, other: Self) -> Self {
+        match (self, other) {
+            (Self::None, one) | (one, Self::None) => one,
+            _ if self == other => self,
+            _ => Self::All,
+        }
+    }
+}
+
+/// What the nodes do.
+impl Facts {
+    #[inline(always)]
+    pub(super) fn stepped(&mut self, step: &Step<'_>, changed: Changed) -> Affected {
+        let mut affected = Affected::None;
+
+        if changed.boot
+            || changed.view
+            || matches!(step.cause, Cause::Command(_) | Cause::Call(_, Call::SetNodes(_)))
+        {
+            affected = self.follow_membership(step, changed);
+        }
+        if changed.news {
+            affected = affected.and(self.follow_events(step));
+        }
+        if changed.document
+            && self.increment.as_ref().is_some_and(|tracer| !tracer.reached.contains(step.host))
+        {
+            affected = affected.and(self.follow_increment(step));
+        }
+        if self.settings.issuance.is_some() || !self.hosts[step.host.0].process.is_ready {
+            affected = affected.and(self.follow_state(step, changed));
+        }
+        affected
+    }
+
+    fn hosts_of<'a>(&self, ids: impl Iterator<Item = &'a NodeId>) -> HostSet {
+        ids.filter_map(|id| self.host_of(id)).collect()
+    }
+
+    pub(super) fn host_of(&self, id: &NodeId) -> Option<HostIx> {
+        self.ids.iter().position(|known| known == id).map(HostIx)
+    }
+
+    fn boot(&mut self, host: HostIx) {
+        let now = self.now;
+        let plain = if self.hosts[host.0].boots == 0 { Change::Join(host) } else { Change::Start(host) };
+        let change = self.hosts[host.0].next_boot.take().unwrap_or(plain);
+        self.record(change);
+
+        self.has_right_clocks &= !matches!(change, Change::Reboot(..) | Change::Other);
+        self.has_moved |= matches!(change, Change::Move(_) | Change::Other);
+        self.running = self.running.with(host);
+
+        let state = &mut self.hosts[host.0];
+        state.boots += 1;
+        state.last_ending_at = state.process.stopped_at.or(state.process.down_at);
+        state.last_downtime = state.process.down_at.map(|down_at| now.since(down_at));
+        state.process = Process { booted_at: now, awake_since: now, tip_rose_at: now, ..Process::default() };
+    }
+
+    #[inline(never)]
+    fn follow_membership(&mut self, step: &Step<'_>, changed: Changed) -> Affected {
+        let host = step.host;
+        let mut affected = Affected::None;
+
+        if let Cause::Boot = step.cause {
+            self.boot(host);
+            affected = Affected::All;
+        } else if let Cause::Command(command) = step.cause {
+            affected = self.follow_command(step, command);
+        }
+
+        if changed.boot || matches!(step.cause, Cause::Boot | Cause::Call(..)) {
+            let owners = step.node.netting().map(|netting| self.hosts_of(netting.placement().nodes().iter()));
+            self.hosts[host.0].process.owners = owners.unwrap_or_default();
+            affected = Affected::All;
+        }
+
+        if changed.view || matches!(step.cause, Cause::Boot) {
+            let view = self.hosts_of(step.node.peers_in_view().map(|(id, _)| id)).with(host);
+            let process = &mut self.hosts[host.0].process;
+            if view != process.view {
+                process.view = view;
+
+                if view.len() > 1 {
+                    process.first_peer_at.get_or_insert(self.now);
+                }
+                self.update_agreement();
+                affected = Affected::All;
+            }
+        }
+        affected
+    }
+
+    fn follow_command(&mut self, step: &Step<'_>, command: &Command) -> Affected {
+        let host = step.host;
+
+        match command {
+            Command::Increment { counter, .. } => {
+                let is_free = self.increment.as_ref().is_none_or(|tracer| self.is_finished(tracer));
+                if !is_free || step.node.sizes().counters > COUNTERS_TRACED_MAX {
+                    return Affected::None;
+                }
+                self.increment = Some(self.tracer(host, (counter.clone(), step.node.counter(counter))));
+                return Affected::Only(Subsystem::Counters);
+            }
+            Command::Leave => {
+                self.hosts[host.0].process.goodbye_at.get_or_insert(self.now);
+            }
+            Command::PauseIssuance { paused } if *paused != self.process(host).is_issuance_paused => {
+                self.record(if *paused { Change::PauseIssuance(host) } else { Change::ResumeIssuance(host) });
+                self.hosts[host.0].process.is_issuance_paused = *paused;
+                self.hosts[host.0].changed_at = self.now;
+            }
+            Command::ConfirmClock if !self.has_right_clocks => self.record(Change::ConfirmClock(host)),
+            Command::PauseIssuance { .. }
+            | Command::ConfirmClock
+            | Command::Seeds(_)
+            | Command::AcceptLoss => {
+                return Affected::None;
+            }
+        }
+        Affected::All
+    }
+
+    fn tracer<T>(&self, origin: HostIx, value: T) -> Tracer<T> {
+        Tracer { at: self.now, origin, reached: HostSet::default().with(origin), value }
+    }
+
+    /// Whether a tracer has reached every node, or a fault has made it meaningless.
+    fn is_finished<T>(&self, tracer: &Tracer<T>) -> bool {
+        self.running.minus(tracer.reached).is_empty()
+            || self.settled_since().is_none_or(|since| tracer.at <= since)
+    }
+
+    #[inline(never)]
+    fn follow_increment(&mut self, step: &Step<'_>) -> Affected {
+        let Some(tracer) = &mut self.increment else { return Affected::None };
+        let (counter, total) = &tracer.value;
+        if step.node.counter(counter) < *total {
+            return Affected::None;
+        }
+
+        tracer.reached = tracer.reached.with(step.host);
+        Affected::Only(Subsystem::Counters)
+    }
+
+    #[inline(never)]
+    fn follow_events(&mut self, step: &Step<'_>) -> Affected {
+        let mut affected = Affected::None;
+
+        for event in step.events {
+            if let Event::Issuance(IssuanceEvent::Sealed { window, .. }) = event {
+                self.hosts[step.host.0].process.sealed_at = Some(self.now);
+                if self
+                    .row
+                    .as_ref()
+                    .is_none_or(|tracer| self.is_finished(tracer) || tracer.at <= self.issuance.changed_at)
+                {
+                    self.row = Some(self.tracer(step.host, *window));
+                }
+                affected = affected.and(Affected::Only(Subsystem::Issuance));
+            } else if let Event::Refuted { .. } = event {
+                self.calm_from = self.calm_from.max(self.now.after(REFUTATION_LEAD));
+            } else if let Event::Outgrown { .. } = event {
+                self.has_outgrown = true;
+            } else if let Event::Rejected { reason: Reject::Mac, .. } = event {
+                self.refused_mac_at = Some(self.now);
+                affected = affected.and(Affected::Only(Subsystem::Gossip));
+            }
+        }
+        affected
+    }
+
+    fn lease_of(&self, node: &Node) -> Lease {
+        let Some(issuance) = node.issuance() else { return Lease::default() };
+        let fold = issuance.spine().fold();
+
+        Lease {
+            holder: fold.lease.as_ref().and_then(|lease| self.host_of(&lease.holder)),
+            is_issuer: issuance.role_at_last().is_issuer(),
+            tip: fold.tip,
+            reports_standstill: issuance.standstill().is_some(),
+        }
+    }
+
+    #[inline(always)]
+    fn follow_state(&mut self, step: &Step<'_>, changed: Changed) -> Affected {
+        let process = self.process(step.host);
+        if process.is_ready && !changed.issuance {
+            return Affected::None;
+        }
+
+        let node = step.node;
+        let has_caught_up = node.has_caught_up();
+        let stands_by =
+            node.issuance().is_none_or(|issuance| issuance.stands_by() && issuance.missing_rows() == 0);
+        let is_ready = has_caught_up && stands_by;
+        let lease = if changed.issuance || changed.boot { self.lease_of(node) } else { process.lease };
+
+        let affected = if (has_caught_up, is_ready) != (process.has_caught_up, process.is_ready) {
+            Affected::All
+        } else if lease != process.lease {
+            Affected::Only(Subsystem::Issuance)
+        } else {
+            return Affected::None;
+        };
+
+        if let Some(tracer) = self.row.as_mut().filter(|tracer| lease.tip >= Some(tracer.value)) {
+            tracer.reached = tracer.reached.with(step.host);
+        }
+
+        let process = &mut self.hosts[step.host.0].process;
+        if lease.tip > process.lease.tip {
+            process.tip_rose_at = self.now;
+        }
+        process.has_caught_up = has_caught_up;
+        process.is_ready = is_ready;
+        process.lease = lease;
+        affected
+    }
+}

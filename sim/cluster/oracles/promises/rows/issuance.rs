@@ -1,0 +1,724 @@
+//! The promises of `docs/cluster/issuance.md`.
+
+use std::time::Duration;
+
+use firedrill_core::io::Event;
+use firedrill_core::issuance::decimal::Decimal;
+use firedrill_core::issuance::event::IssuanceEvent;
+
+use crate::oracles::promises::episode::Change;
+use crate::oracles::promises::facts::Facts;
+use crate::oracles::promises::host_set::HostSet;
+use crate::oracles::promises::row::{Check, Due, Evidence, Issuing, Needs, Promise, Timed};
+use crate::oracles::promises::settings::{Settings, before, millis, seconds};
+use crate::oracles::promises::situation::{Situation, ms, offset};
+use crate::planning::planned::one;
+use crate::scenario::catalog::{action, on};
+use crate::scenario::model::{HostIx, Target};
+
+const BOUNDS: &str = "docs/cluster/issuance.md, Bounds of issuance";
+const SEAL: &str = "docs/cluster/issuance.md, Seal";
+const NEW_FENCED: &str = "docs/cluster/issuance.md, A new fenced cluster";
+const FAILOVER: &str = "`silence_z` + `check_z` + `pull_z` + `probe_timeout_ms` + W + 4 L";
+
+pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
+    Promise {
+        name: "issuer_seals_each_window",
+        claim: "A healthy issuer seals every window as it begins.",
+        source: SEAL,
+        needs: Needs::issuance(1..=4, Issuing::Any),
+        situation: run_undisturbed,
+        check: Check::Every(Timed {
+            formula: "W",
+            span: |settings| settings.window() + millis(1),
+            due: seals_each_window,
+        }),
+    },
+    Promise {
+        name: "lone_issuer_starts",
+        claim: "A single node seals after its boot grace, at its first start and after a restart.",
+        source: SEAL,
+        needs: Needs::issuance(1..=1, Issuing::Unfenced),
+        situation: restart_lone_issuer,
+        check: Check::Within(Timed {
+            formula: "`boot_grace_z` + W",
+            span: |settings| settings.grace() + settings.window(),
+            due: lone_issuer_starts,
+        }),
+    },
+    Promise {
+        name: "new_cluster_issues",
+        claim: "A new cluster seals its first row once all nodes are up, with or without fencing.",
+        source: NEW_FENCED,
+        needs: Needs::issuance(2..=5, Issuing::Any),
+        situation: |_| {},
+        check: Check::Within(Timed {
+            formula: "3 (p + L) + 2 `probe_timeout_ms` + W",
+            span: |settings| settings.rounds(3) + settings.probe() * 2 + settings.window(),
+            due: |facts, host| first_row(facts, host, true),
+        }),
+    },
+    Promise {
+        name: "fenced_majority_starts",
+        claim: "A new fenced cluster seals without an absent elector, once that elector's promises would have expired.",
+        source: NEW_FENCED,
+        needs: Needs::issuance(3..=5, Issuing::Fenced),
+        situation: start_without_an_elector,
+        check: Check::Within(Timed {
+            formula: "`fence_z` + `probe_timeout_ms` + W + 4 L",
+            span: |settings| settings.fence() + settings.probe() + settings.window() + settings.delay * 4,
+            due: |facts, host| first_row(facts, host, false),
+        }),
+    },
+    Promise {
+        name: "rows_replicate",
+        claim: "A row reaches every connected node within one pull.",
+        source: "docs/cluster/issuance.md, What partitions do",
+        needs: Needs::issuance(2..=5, Issuing::Any),
+        situation: run_undisturbed,
+        check: Check::Within(Timed {
+            formula: "`pull_z` + 2 L",
+            span: |settings| settings.pull() + settings.delay * 2,
+            due: rows_replicate,
+        }),
+    },
+    Promise {
+        name: "dead_issuer_replaced",
+        claim: "Another node seals after the issuer is killed or paused.",
+        source: BOUNDS,
+        needs: Needs::issuance(2..=5, Issuing::Unfenced),
+        situation: lose_issuer,
+        check: Check::Within(Timed {
+            formula: FAILOVER,
+            span: failover,
+            due: |facts, host| dead_issuer_replaced(facts, host, false),
+        }),
+    },
+    Promise {
+        name: "fenced_issuer_replaced",
+        claim: "With fencing, another node seals after the issuer is killed or paused.",
+        source: BOUNDS,
+        needs: Needs::issuance(3..=5, Issuing::Fenced),
+        situation: lose_issuer,
+        check: Check::Within(Timed {
+            formula: FAILOVER,
+            span: failover,
+            due: |facts, host| dead_issuer_replaced(facts, host, true),
+        }),
+    },
+    Promise {
+        name: "cut_off_issuer_replaced",
+        claim: "The side of a partition without the issuer elects one. With fencing, it needs a majority.",
+        source: "docs/cluster/issuance.md, What partitions do",
+        needs: Needs::issuance(2..=5, Issuing::Any),
+        situation: |situation| _ = situation.when_calm(on("isolate", one(situation.issuer()))),
+        check: Check::Within(Timed { formula: FAILOVER, span: failover, due: cut_off_issuer_replaced }),
+    },
+    Promise {
+        name: "unfit_issuer_replaced",
+        claim: "Another node seals if the issuer's disk fails, or an operator pauses it.",
+        source: "docs/cluster/issuance.md, Fitness",
+        needs: Needs::issuance(2..=4, Issuing::Any),
+        situation: disable_issuer,
+        check: Check::Within(Timed { formula: FAILOVER, span: failover, due: unfit_issuer_replaced }),
+    },
+    Promise {
+        name: "wrong_clock_replaced",
+        claim: "Another node seals if the issuer's clock steps far away from those of two other nodes.",
+        source: "docs/cluster/issuance.md, Clocks that may seal",
+        needs: Needs::issuance(3..=5, Issuing::Any),
+        situation: step_issuer_clock,
+        check: Check::Within(Timed { formula: FAILOVER, span: failover, due: wrong_clock_replaced }),
+    },
+    Promise {
+        name: "issuer_hands_over",
+        claim: "After the issuer's goodbye, its successor seals the next window.",
+        source: "docs/cluster/issuance.md, Handover",
+        needs: Needs::issuance(2..=5, Issuing::Any),
+        situation: deploy,
+        check: Check::Within(Timed {
+            formula: "700 ms + W + 7 L",
+            span: |settings| millis(700) + settings.window() + settings.delay * 7,
+            due: issuer_hands_over,
+        }),
+    },
+    Promise {
+        name: "ready_in_a_deploy",
+        claim: "A restarted node is ready soon after it sees all others, without waiting for its boot grace or for `fence_z`.",
+        source: "docs/cluster/issuance.md, A node that has just started",
+        needs: Needs::issuance(2..=5, Issuing::Any),
+        situation: restart_replica,
+        check: Check::Within(Timed {
+            formula: "3 p + `probe_timeout_ms` + 6 L",
+            span: |settings| settings.round() * 3 + settings.probe() + settings.delay * 6,
+            due: ready_in_a_deploy,
+        }),
+    },
+    Promise {
+        name: "stored_goodbye_counts",
+        claim: "The last node takes over even if it restarts between the issuer's goodbye and its own first row.",
+        source: "docs/cluster/issuance.md, Stored goodbyes",
+        needs: Needs::issuance(2..=2, Issuing::Unfenced),
+        situation: restart_during_handover,
+        check: Check::Within(Timed {
+            formula: "max(`silence_z`, `boot_grace_z`) + `check_z` + `probe_timeout_ms` + W",
+            span: |settings| {
+                settings.silence().max(settings.grace())
+                    + settings.check()
+                    + settings.probe()
+                    + settings.window()
+            },
+            due: stored_goodbye_counts,
+        }),
+    },
+    Promise {
+        name: "one_issuer_after_heal",
+        claim: "Without fencing, there is one holder again after a partition heals.",
+        source: "docs/cluster/issuance.md, What partitions do",
+        needs: Needs::issuance(2..=5, Issuing::Unfenced),
+        situation: split_and_heal,
+        check: Check::Within(Timed {
+            formula: "4 (p + L) + `check_z` + 2 `pull_z`",
+            span: |settings| settings.rounds(4) + settings.check() + settings.pull() * 2,
+            due: one_issuer_after_heal,
+        }),
+    },
+    Promise {
+        name: "lone_issuer_resumes",
+        claim: "A single node seals again once its disk is repaired, or an operator resumes it or confirms its clock.",
+        source: "docs/cluster/issuance.md, Disk",
+        needs: Needs::issuance(1..=1, Issuing::Unfenced),
+        situation: interrupt_lone_issuer,
+        check: Check::Within(Timed {
+            formula: "W, and 1 s more after a rejected write",
+            span: Settings::window,
+            due: lone_issuer_resumes,
+        }),
+    },
+    Promise {
+        name: "clock_trusted_after_wait",
+        claim: "An issuer that is alone after a reboot with a much later clock trusts that clock after a long wait.",
+        source: BOUNDS,
+        needs: Needs::issuance(2..=3, Issuing::Unfenced),
+        situation: reboot_last_node,
+        check: Check::Within(Timed {
+            formula: "5 `silence_z` + `boot_grace_z` + `check_z` + W",
+            span: |settings| settings.silence() * 5 + settings.grace() + settings.check() + settings.window(),
+            due: clock_trusted_after_wait,
+        }),
+    },
+    Promise {
+        name: "standstill_reported",
+        claim: "A node reports a standstill once its tip has not risen for longer than a failover takes.",
+        source: "docs/cluster/issuance.md, Standstill",
+        needs: Needs::issuance(1..=3, Issuing::Any),
+        situation: stand_still,
+        check: Check::Within(Timed {
+            formula: "max(`silence_z`, `boot_grace_z`) + `check_z` + `pull_z` + `probe_timeout_ms`",
+            span: |settings| {
+                settings.silence().max(settings.grace())
+                    + settings.check()
+                    + settings.pull()
+                    + settings.probe()
+            },
+            due: standstill_reported,
+        }),
+    },
+    Promise {
+        name: "fence_excludes_minority",
+        claim: "With fencing, an issuer that loses its majority stops before another node can seal.",
+        source: "docs/cluster/issuance.md, Fencing",
+        needs: Needs::issuance(3..=5, Issuing::Fenced),
+        situation: split_and_heal,
+        check: Check::Invariant {
+            rule: "fence_excludes",
+            evidence: Evidence::Event(|event| matches!(event, Event::Issuance(IssuanceEvent::FenceLost {}))),
+        },
+    },
+    Promise {
+        name: "returning_issuer_waits",
+        claim: "An issuer that returns after a failover learns of its successor before it seals.",
+        source: SEAL,
+        needs: Needs::issuance(2..=4, Issuing::Any),
+        situation: return_after_failover,
+        check: Check::Invariant {
+            rule: "seals_caught_up",
+            evidence: Evidence::State(has_former_issuer_returned),
+        },
+    },
+    Promise {
+        name: "clock_ahead_seals_nothing",
+        claim: "A node whose clock is more than `silence_z` ahead of the present does not seal.",
+        source: "docs/cluster/issuance.md, Clocks that may seal",
+        needs: Needs::issuance(1..=2, Issuing::Unfenced),
+        situation: step_clock_ahead,
+        check: Check::Invariant {
+            rule: "seals_by_sane_clock",
+            evidence: Evidence::Event(|event| {
+                matches!(event, Event::Issuance(IssuanceEvent::ClockAhead { .. }))
+            }),
+        },
+    },
+    Promise {
+        name: "outvoted_node_waits",
+        claim: "A node whose shared settings differ from those of most others reports that, and does not begin to seal.",
+        source: "docs/cluster/issuance.md, Settings that differ",
+        needs: Needs::issuance(3..=4, Issuing::Unfenced),
+        situation: differ_in_rate,
+        check: Check::Invariant {
+            rule: "outvoted_seals_nothing",
+            evidence: Evidence::Event(|event| {
+                matches!(event, Event::Issuance(IssuanceEvent::SettingsDiffer { .. }))
+            }),
+        },
+    },
+];
+
+fn failover(settings: &Settings) -> Duration {
+    settings.silence()
+        + settings.check()
+        + settings.pull()
+        + settings.probe()
+        + settings.window()
+        + settings.delay * 4
+}
+
+/// Whether these nodes can elect an issuer among themselves.
+fn can_elect(facts: &Facts, nodes: HostSet) -> bool {
+    let electors = nodes.filter(|node| facts.is_eligible(node)).len();
+    let electorate = facts.settings.issuance.as_ref().map_or(0, |issuance| issuance.eligible.len());
+    if facts.settings.is_fenced() { 2 * electors > electorate } else { electors > 0 }
+}
+
+fn run_undisturbed(situation: &mut Situation) {
+    let calm_ms = situation.calm_ms();
+    situation.wait_until(calm_ms + ms(situation.settings.pull() + situation.settings.fence() * 2));
+}
+
+fn seals_each_window(facts: &Facts, host: HostIx) -> Option<Due> {
+    let state = &facts.hosts[host.0];
+    let process = &state.process;
+    let sealed_at = process.sealed_at.filter(|_| process.lease.is_issuer && facts.active().contains(host))?;
+
+    let is_fit = !state.has_bad_disk && !process.is_issuance_paused && facts.has_right_clocks;
+    // The row that was waiting for a repair or a resumption is late, and says nothing about the next.
+    let is_steady =
+        state.changed_at.max(process.awake_since).after(facts.settings.window() + seconds(1)) < sealed_at;
+    if !facts.is_uniform || !is_fit || !is_steady {
+        return None;
+    }
+
+    // The row of a second issuer can take a window.
+    let rivals = facts.all().without(host);
+    if facts.has_sealed(rivals, before(sealed_at, facts.settings.window() + seconds(1))) {
+        return None;
+    }
+
+    let has_majority = facts.is_plain() && facts.issuance.is_first_start() && facts.running == facts.all();
+    (!facts.settings.is_fenced() || has_majority).then_some(Due::new(sealed_at, false))
+}
+
+fn restart_lone_issuer(situation: &mut Situation) {
+    let verb = situation.draw.pick(&["kill", "stop"]);
+    let (host, at_ms) = situation.strike(verb);
+
+    let down_ms = situation.draw.between(300, ms(situation.settings.silence() * 3));
+    situation.at(at_ms + down_ms, on("restart", one(host)));
+}
+
+fn lone_issuer_starts(facts: &Facts, host: HostIx) -> Option<Due> {
+    let process = facts.process(host);
+    let only_restarts = facts.issuance.changes.iter().all(|change| change.is_plain_restart());
+    let is_sound = facts.is_uniform && facts.has_right_clocks && facts.has_all_rows && only_restarts;
+
+    let is_issuer = facts.is_configured_issuer(host) && !facts.settings.is_fenced();
+    (facts.settings.hosts == 1 && is_sound && is_issuer && facts.active().contains(host))
+        .then(|| Due::new(process.booted_at, process.sealed_at.is_some()))
+}
+
+fn start_without_an_elector(situation: &mut Situation) {
+    let absent = situation.hold_back_last();
+    let issuer = situation.hosts[0].id.clone();
+    for config in situation.hosts.iter_mut().flat_map(|host| host.issuances_mut()) {
+        config.issuer = issuer.clone();
+    }
+
+    let settings = &situation.settings;
+    let late_ms = ms(settings.grace()
+        + settings.rounds(3)
+        + settings.fence()
+        + settings.probe() * 2
+        + settings.window());
+    situation.at(late_ms + 1_000, on("add_node", one(absent)));
+}
+
+fn first_row(facts: &Facts, host: HostIx, are_all_up: bool) -> Option<Due> {
+    let is_new =
+        facts.issuance.is_first_start() && facts.issued == 0 && facts.is_plain() && facts.has_right_clocks;
+    if !is_new
+        || facts.running.len() < 2
+        || !facts.running.contains(host)
+        || !facts.is_configured_issuer(host)
+    {
+        return None;
+    }
+
+    // Nodes that start one by one run into the other row, and into the pauses between claims.
+    let started_at = facts.issuance.changed_at;
+    if started_at.since(facts.process(host).booted_at) > facts.settings.lag() {
+        return None;
+    }
+
+    let due = Due::new(started_at, facts.process(host).sealed_at.is_some());
+    if facts.running == facts.all() {
+        return are_all_up.then_some(due);
+    }
+
+    let lacks_elector = facts.all().minus(facts.running).iter().any(|node| facts.is_eligible(node));
+    let has_majority = facts.settings.is_fenced() && can_elect(facts, facts.running);
+    let meeting = facts.settings.rounds(3).saturating_sub(facts.settings.fence());
+    (!are_all_up && lacks_elector && has_majority).then(|| due.plus(meeting))
+}
+
+fn rows_replicate(facts: &Facts, host: HostIx) -> Option<Due> {
+    let tracer = facts.row.as_ref().filter(|tracer| tracer.origin == host)?;
+    let is_settled = facts.settled_since()?.max(facts.issuance.changed_at) < tracer.at;
+    let is_sound = facts.has_right_clocks
+        && facts.has_all_rows
+        && facts.running.iter().all(|node| !facts.hosts[node.0].has_bad_disk);
+
+    (is_settled && is_sound && facts.running.len() > 1)
+        .then(|| Due::new(tracer.at, facts.running.minus(tracer.reached).is_empty()))
+}
+
+/// One of `candidates` has to seal, after the only fault of the episode has struck the holder.
+fn replacement(facts: &Facts, holder: HostIx, candidates: HostSet) -> Option<Due> {
+    let before = facts.issuance.before.filter(|before| before.holder == Some(holder))?;
+    if !can_elect(facts, candidates) || !facts.is_eligible(holder) {
+        return None;
+    }
+
+    // A node in its boot grace cannot be elected.
+    let grace_left = facts.settings.grace().saturating_sub(before.uptime);
+    let since = facts.issuance.began_at;
+    Some(
+        Due::new(since, facts.has_sealed(candidates, since))
+            .plus(grace_left.saturating_sub(facts.settings.silence())),
+    )
+}
+
+fn lose_issuer(situation: &mut Situation) {
+    let verb = situation.draw.pick(&["kill", "kill", "pause"]);
+    situation.when_calm(on(verb, one(situation.issuer())));
+}
+
+fn dead_issuer_replaced(facts: &Facts, host: HostIx, is_fenced: bool) -> Option<Due> {
+    let [Change::Kill(struck) | Change::Pause(struck)] = *facts.issuance.changes else { return None };
+    if struck != host || facts.settings.is_fenced() != is_fenced {
+        return None;
+    }
+    replacement(facts, host, facts.running.without(host))
+}
+
+fn cut_off_issuer_replaced(facts: &Facts, host: HostIx) -> Option<Due> {
+    if facts.issuance.changes != [Change::Cut] || facts.issuance.before?.holder != Some(host) {
+        return None;
+    }
+
+    let others = facts.running.minus(facts.side_of(host)?);
+    let is_one_side = facts.side_of(others.iter().next()?)? == others;
+    replacement(facts, host, others).filter(|_| is_one_side)
+}
+
+fn disable_issuer(situation: &mut Situation) {
+    let issuer = one(situation.issuer());
+    let fault = match situation.draw.pick(&[Some("full"), Some("stalled"), None]) {
+        Some(state) => on("disk", issuer).with("state", state),
+        None => on("pause_issuance", issuer),
+    };
+    situation.when_calm(fault);
+}
+
+fn unfit_issuer_replaced(facts: &Facts, host: HostIx) -> Option<Due> {
+    let [Change::DiskFails(struck) | Change::PauseIssuance(struck)] = *facts.issuance.changes else {
+        return None;
+    };
+    replacement(facts, host, facts.running.without(host)).filter(|_| struck == host)
+}
+
+fn step_issuer_clock(situation: &mut Situation) {
+    let silence_ms = ms(situation.settings.silence());
+    let by_ms = situation.draw.pick(&[3 * silence_ms, 3 * silence_ms + 400_000]);
+    let by = offset(by_ms, situation.draw.one_in(2));
+    situation.when_calm(on("clock_step", one(situation.issuer())).with("by", by));
+}
+
+fn is_far(facts: &Facts, by_us: i64) -> bool {
+    Duration::from_micros(by_us.unsigned_abs()) > facts.settings.silence() * 2 + facts.settings.window()
+}
+
+fn wrong_clock_replaced(facts: &Facts, host: HostIx) -> Option<Due> {
+    let [Change::ClockStep(struck, by_us)] = *facts.issuance.changes else { return None };
+    if struck != host || !is_far(facts, by_us) || facts.running.len() < 3 {
+        return None;
+    }
+    replacement(facts, host, facts.running.without(host))
+}
+
+/// Stops the issuer. In half of the drills, the next in line has just been restarted, and is still in its boot grace.
+fn deploy(situation: &mut Situation) {
+    let issuer = situation.issuer();
+    let mut at_ms = situation.calm_ms();
+
+    if situation.draw.one_in(2) {
+        let successor = situation.others(issuer)[0];
+        at_ms = restart_after_hearing(situation, successor, at_ms);
+        let settings = &situation.settings;
+        at_ms += ms(settings.rounds(6) + settings.probe() + settings.window());
+    }
+    situation.at(at_ms, on("stop", one(issuer)));
+}
+
+fn issuer_hands_over(facts: &Facts, host: HostIx) -> Option<Due> {
+    let (before, changes) = facts.issuance.since_healthy()?;
+    let successors = before.running.without(host);
+    if changes != [Change::Stop(host)]
+        || before.holder != Some(host)
+        || !can_elect(facts, successors)
+        || facts.settings.is_large()
+    {
+        return None;
+    }
+
+    // The election waits for the answers of candidates that are down.
+    let silent = if before.running == facts.all() { Duration::ZERO } else { facts.settings.probe() };
+    let goodbye_at = facts.process(host).goodbye_at?;
+    Some(Due::new(goodbye_at, facts.has_sealed(successors, goodbye_at)).plus(silent))
+}
+
+/// How long a starting node needs to hear every member that is up.
+fn hearing(settings: &Settings) -> Duration {
+    settings.suspicion + seconds(2)
+}
+
+/// Restarts a host once its peers have run for long enough to vouch for each other. Returns when.
+fn restart_after_hearing(situation: &mut Situation, host: HostIx, calm_ms: u64) -> u64 {
+    let settings = &situation.settings;
+    let stop_ms = calm_ms + ms(hearing(settings) + settings.pull());
+    situation.at(stop_ms, on("stop", one(host)));
+
+    let start_ms = stop_ms + situation.draw.between(300, 2_000);
+    situation.at(start_ms, on("restart", one(host)));
+    start_ms
+}
+
+fn restart_replica(situation: &mut Situation) {
+    let replicas = situation.others(situation.issuer());
+    let replica = situation.draw.pick(&replicas);
+    let calm_ms = situation.calm_ms();
+
+    let start_ms = restart_after_hearing(situation, replica, calm_ms);
+    situation.wait_until(start_ms + ms(situation.settings.rounds(3)));
+}
+
+fn ready_in_a_deploy(facts: &Facts, host: HostIx) -> Option<Due> {
+    let (before, changes) = facts.issuance.since_healthy()?;
+    let is_restarted =
+        changes == [Change::Start(host)] || changes == [Change::Stop(host), Change::Start(host)];
+    let process = facts.process(host);
+    if !is_restarted
+        || before.holder == Some(host)
+        || facts.running != facts.all()
+        || facts.settings.is_large()
+    {
+        return None;
+    }
+
+    let settings = &facts.settings;
+    let has_witness = before.uptime > hearing(settings) + settings.pull() + settings.window() + seconds(1);
+    Some(Due::new(facts.agreed_since?, process.is_ready)).filter(|_| has_witness)
+}
+
+fn restart_during_handover(situation: &mut Situation) {
+    let issuer = situation.issuer();
+    let last = situation.others(issuer)[0];
+    let stop_ms = situation.when_calm(on("stop", one(issuer)));
+
+    let verb = situation.draw.pick(&["kill", "stop"]);
+    let end_ms = stop_ms + ms(situation.settings.delay) + situation.draw.between(100, 400);
+    situation.at(end_ms, on(verb, one(last)));
+
+    let start_ms = end_ms + situation.draw.between(300, 5_000);
+    situation.at(start_ms, on("restart", one(last)));
+}
+
+fn stored_goodbye_counts(facts: &Facts, host: HostIx) -> Option<Due> {
+    let (before, changes) = facts.issuance.since_healthy()?;
+    let [Change::Stop(holder), Change::Kill(ended) | Change::Stop(ended), Change::Start(started)] = *changes
+    else {
+        return None;
+    };
+    let is_pair = before.holder == Some(holder)
+        && before.running.len() == 2
+        && [ended, started] == [host; 2]
+        && holder != host;
+    if !is_pair || facts.settings.is_fenced() || !facts.is_eligible(host) {
+        return None;
+    }
+
+    // The goodbye has to arrive, and to be written.
+    let heard_at = facts.process(holder).goodbye_at?.after(facts.settings.delay + facts.settings.lag() * 2);
+    let process = facts.process(host);
+    (heard_at < facts.hosts[host.0].last_ending_at?)
+        .then(|| Due::new(process.booted_at, process.sealed_at.is_some()))
+}
+
+fn split_and_heal(situation: &mut Situation) {
+    let issuer = situation.issuer();
+    let lasts_ms =
+        ms(failover(&situation.settings)) + situation.draw.between(0, ms(situation.settings.pull() * 2));
+    let at_ms = situation.calm_ms();
+    situation.during(at_ms, lasts_ms, action("partition").with("groups", vec![one(issuer)]));
+}
+
+fn one_issuer_after_heal(facts: &Facts, host: HostIx) -> Option<Due> {
+    let (before, changes) = facts.issuance.since_healthy()?;
+    if changes != [Change::Cut, Change::Heal]
+        || before.holder != Some(host)
+        || facts.settings.is_fenced()
+        || facts.is_cut()
+    {
+        return None;
+    }
+
+    let settings = &facts.settings;
+    let apart = facts.issuance.changed_at.since(facts.issuance.began_at) + settings.rounds(0);
+    let forgotten = if apart > settings.suspicion * 20 {
+        settings.suspicion * 2 + settings.round() * 4
+    } else {
+        Duration::ZERO
+    };
+    let due = Due::new(facts.issuance.changed_at, facts.sole_issuer().is_some());
+    facts.are_seeds(facts.running).then(|| due.plus(forgotten))
+}
+
+fn interrupt_lone_issuer(situation: &mut Situation) {
+    let node = one(situation.issuer());
+    let at_ms = situation.calm_ms();
+    let lasts_ms =
+        ms(situation.settings.window()) + situation.draw.between(0, ms(situation.settings.silence() * 2));
+
+    match situation.draw.between(0, 3) {
+        0 => _ = situation.during(at_ms, lasts_ms, on("disk", node).with("state", "full")),
+        1 => _ = situation.during(at_ms, lasts_ms, on("disk", node).with("state", "stalled")),
+        2 => _ = situation.during(at_ms, lasts_ms, on("pause_issuance", node)),
+        _ => {
+            let by = offset(4 * ms(situation.settings.silence()), true);
+            situation.at(at_ms, on("clock_step", node.clone()).with("by", by));
+            situation.at(at_ms + lasts_ms, on("confirm_clock", node));
+        }
+    }
+    situation.wait_until(at_ms + lasts_ms + 1_000);
+}
+
+fn lone_issuer_resumes(facts: &Facts, host: HostIx) -> Option<Due> {
+    let retry = match *facts.issuance.since_healthy()?.1 {
+        [Change::DiskFails(_), Change::DiskWorks(_)] => seconds(1),
+        [Change::PauseIssuance(_), Change::ResumeIssuance(_)]
+        | [Change::ClockStep(_, 1..), Change::ConfirmClock(_)] => Duration::ZERO,
+        _ => return None,
+    };
+
+    let since = facts.issuance.changed_at;
+    (facts.settings.hosts == 1)
+        .then(|| Due::new(since, facts.process(host).sealed_at >= Some(since)).plus(retry))
+}
+
+fn reboot_last_node(situation: &mut Situation) {
+    let at_ms = situation.when_calm(on("kill", Target::ALL));
+    let wall = offset(10 * ms(situation.settings.silence()), true);
+    situation.at(at_ms + 500, on("restart", one(situation.issuer())).with("wall", wall));
+}
+
+fn clock_trusted_after_wait(facts: &Facts, host: HostIx) -> Option<Due> {
+    let (before, changes) = facts.issuance.since_healthy()?;
+    let (Change::Reboot(_, 1..), kills) = changes.split_last()? else { return None };
+
+    let is_alone = facts.running.len() == 1 && facts.running.contains(host) && before.holder == Some(host);
+    let only_kills = kills.iter().all(|change| matches!(change, Change::Kill(_)));
+    let process = facts.process(host);
+    (is_alone && only_kills && !facts.settings.is_fenced())
+        .then(|| Due::new(process.booted_at, process.sealed_at.is_some()))
+}
+
+fn stand_still(situation: &mut Situation) {
+    let fault = match situation.draw.pick(&[Some("full"), Some("stalled"), None]) {
+        Some(state) => on("disk", Target::ALL).with("state", state),
+        None => on("pause_issuance", Target::ALL),
+    };
+
+    let at_ms = situation.when_calm(fault);
+    situation.wait_until(at_ms + ms(situation.settings.pull() * 2 + situation.settings.check()));
+}
+
+fn standstill_reported(facts: &Facts, host: HostIx) -> Option<Due> {
+    let process = facts.process(host);
+    let is_undisturbed = facts.active().contains(host) && process.awake_since == process.booted_at;
+    if !facts.is_uniform || !facts.has_right_clocks || !is_undisturbed {
+        return None;
+    }
+
+    // An issuer that is able to seal has nothing to report, and its row ends the standstill.
+    let state = &facts.hosts[host.0];
+    let is_blocked = state.has_bad_disk || process.is_issuance_paused;
+    if process.lease.is_issuer
+        && !(is_blocked && state.changed_at <= process.tip_rose_at.after(facts.settings.window()))
+    {
+        return None;
+    }
+    Some(Due::new(process.tip_rose_at, process.lease.reports_standstill))
+}
+
+fn return_after_failover(situation: &mut Situation) {
+    let issuer = one(situation.issuer());
+    let at_ms = situation.calm_ms();
+    let away_ms =
+        ms(failover(&situation.settings)) + situation.draw.between(0, ms(situation.settings.pull()));
+
+    if situation.draw.one_in(3) {
+        situation.during(at_ms, away_ms, on("pause", issuer));
+    } else {
+        situation.at(at_ms, on("kill", issuer.clone()));
+        situation.at(at_ms + away_ms, on("restart", issuer));
+    }
+    situation.wait_until(at_ms + away_ms + ms(situation.settings.rounds(4)));
+}
+
+fn has_former_issuer_returned(facts: &Facts) -> bool {
+    let Some(successor) = facts.sole_issuer() else { return false };
+    let has_returned = |host: HostIx| {
+        facts.is_configured_issuer(host)
+            && host != successor
+            && facts.process(host).awake_since > facts.process(successor).awake_since
+    };
+    facts.running.iter().any(has_returned)
+}
+
+fn step_clock_ahead(situation: &mut Situation) {
+    let silence_ms = ms(situation.settings.silence());
+    let by = offset(situation.draw.pick(&[3 * silence_ms, 3_600_000]), true);
+    let at_ms = situation.calm_ms();
+    situation.during(at_ms, 2 * silence_ms, on("clock_step", one(situation.issuer())).with("by", by));
+}
+
+/// The node with another rate is next in line when the issuer dies.
+fn differ_in_rate(situation: &mut Situation) {
+    let issuer = situation.issuer();
+    let odd = situation.others(issuer)[0];
+    for config in situation.hosts[odd.0].issuances_mut() {
+        config.rate = Decimal::from_units(config.rate.units() + 1);
+    }
+
+    let at_ms = situation.when_calm(on("kill", one(issuer)));
+    situation.wait_until(at_ms + ms(failover(&situation.settings)));
+}

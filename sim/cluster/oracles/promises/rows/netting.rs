@@ -1,0 +1,532 @@
+//! The promises of `docs/cluster/netting.md`, apart from take-over.
+
+use std::time::Duration;
+
+use firedrill_core::time::Instant;
+
+use crate::oracles::promises::facts::Facts;
+use crate::oracles::promises::ledger::{PATIENCE, Session};
+use crate::oracles::promises::row::{Check, Due, Evidence, Needs, Paying, Promise, Simulates, Timed};
+use crate::oracles::promises::settings::{Settings, millis, seconds};
+use crate::oracles::promises::situation::{Situation, deposit, ms, store};
+use crate::planning::planned::{call, one};
+use crate::scenario::catalog::{action, on};
+use crate::scenario::model::{Action, HostIx, StoreState, Target, Transfers, Value, Work};
+
+const ANY: Needs = Needs::netting(1..=3, Paying::Any);
+const WHOLE: Needs = ANY.on(Simulates::WholeNode);
+const ACCEPTING: &str = "docs/cluster/netting.md, Accepting movements";
+const CLOSING: &str = "docs/cluster/netting.md, Closing a session";
+const ORPHANS: &str = "docs/cluster/netting.md, Orphans";
+
+const fn refusal(code: &'static str) -> Check {
+    Check::Invariant { rule: "reference_model", evidence: Evidence::Code(code) }
+}
+
+pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
+    Promise {
+        name: "session_settles",
+        claim: "A writer settles its session when that has reached its maximum age.",
+        source: CLOSING,
+        needs: ANY,
+        situation: |situation| _ = pay(situation),
+        check: Check::Within(Timed {
+            formula: "`epoch_max_age_ms` + 4 R",
+            span: |settings| settings.epoch() + settings.trip() * 4,
+            due: session_settles,
+        }),
+    },
+    Promise {
+        name: "settlement_retried",
+        claim: "A writer retries a settlement every second, so it succeeds soon after the store is back.",
+        source: CLOSING,
+        needs: ANY,
+        situation: outage_at_the_end_of_a_session,
+        check: Check::Within(Timed {
+            formula: "1 s + 4 R",
+            span: |settings| seconds(1) + settings.trip() * 4,
+            due: settlement_retried,
+        }),
+    },
+    Promise {
+        name: "orphan_swept",
+        claim: "A sweep settles the session of a writer that was killed.",
+        source: ORPHANS,
+        needs: Needs::netting(1..=3, Paying::Sweeps),
+        situation: kill_writers,
+        check: Check::Within(Timed {
+            formula: "`settle_older_than_ms` + ⌈unsettled / `limit`⌉ × `every_ms` + 4 R",
+            span: |settings| orphan_age(settings) + sweep_interval(settings) + settings.trip() * 4,
+            due: orphan_swept,
+        }),
+    },
+    Promise {
+        name: "silent_store_answered",
+        claim: "A payment gets `STORE.UNAVAILABLE` if the store does not answer.",
+        source: ACCEPTING,
+        needs: ANY,
+        situation: pay_during_an_outage,
+        check: Check::Within(Timed { formula: "10 s", span: |_| PATIENCE, due: silent_store_answered }),
+    },
+    Promise {
+        name: "issued_is_credited",
+        claim: "Each node reports the issued supply to the store at a fixed interval.",
+        source: "docs/cluster/netting.md, What is issued",
+        needs: Needs::netting(1..=2, Paying::Credits),
+        situation: issue_for_a_while,
+        check: Check::Every(Timed {
+            formula: "30 s + R",
+            span: |settings| seconds(30) + settings.trip(),
+            due: issued_is_credited,
+        }),
+    },
+    Promise {
+        name: "shutdown_gives_up",
+        claim: "A node that cannot settle during its shutdown gives up after 5 s without progress.",
+        source: ORPHANS,
+        needs: WHOLE,
+        situation: stop_during_an_outage,
+        check: Check::Within(Timed {
+            formula: "5 s + 500 ms",
+            span: |_| millis(5_500),
+            due: shutdown_gives_up,
+        }),
+    },
+    Promise {
+        name: "shutdown_settles",
+        claim: "A node that shuts down completes its payments and settles its sessions. New calls get `NODE.DEPARTED`.",
+        source: ORPHANS,
+        needs: WHOLE,
+        situation: stop_while_paying,
+        check: refusal("NODE.DEPARTED"),
+    },
+    Promise {
+        name: "key_conflicts",
+        claim: "A key gets its original answer again, also after a restart, or `OP.CONFLICT` if the legs differ.",
+        source: ACCEPTING,
+        needs: ANY,
+        situation: reuse_a_key,
+        check: refusal("OP.CONFLICT"),
+    },
+    Promise {
+        name: "refusal_is_final",
+        claim: "A wallet that cannot pay gets `INSUFFICIENT_FUNDS`, and the key keeps that answer after the wallet is funded.",
+        source: ACCEPTING,
+        needs: ANY,
+        situation: overdraw,
+        check: refusal("INSUFFICIENT_FUNDS"),
+    },
+    Promise {
+        name: "pending_funds_wait",
+        claim: "Money of an unsettled session gives `FUNDS.PENDING` in other scopes, and holds up the rest of a batch.",
+        source: "docs/cluster/netting.md, Batches",
+        needs: ANY,
+        situation: spend_pending_money,
+        check: refusal("FUNDS.PENDING"),
+    },
+    Promise {
+        name: "batch_keeps_its_order",
+        claim: "A batch that meets a closed session goes to the next one in the same order.",
+        source: ACCEPTING,
+        needs: ANY,
+        situation: batch_into_a_closed_session,
+        check: Check::Invariant {
+            rule: "reference_model",
+            evidence: Evidence::State(|facts| facts.ledger.has_resubmitted_batch),
+        },
+    },
+    Promise {
+        name: "full_session_ends",
+        claim: "A session ends at 4,096 movements, and the rest of a batch goes to the next.",
+        source: CLOSING,
+        needs: Needs::netting(1..=1, Paying::Any),
+        situation: fill_a_session,
+        check: Check::Within(Timed {
+            formula: "4 R",
+            span: |settings| settings.trip() * 4,
+            due: full_session_ends,
+        }),
+    },
+    Promise {
+        name: "refused_chunk_replayed",
+        claim: "If money has left a wallet outside of netting, its session is posted movement by movement.",
+        source: "docs/cluster/netting.md, Settle",
+        needs: ANY,
+        situation: withdraw,
+        check: Check::Invariant {
+            rule: "accepted_kept",
+            evidence: Evidence::State(|facts| facts.ledger.has_replay),
+        },
+    },
+    Promise {
+        name: "lost_scope_misrouted",
+        claim: "A node refuses a scope that it does not own with `SESSION.MISROUTED`, also after the list has changed.",
+        source: "docs/cluster/netting.md, List changes",
+        needs: Needs::netting(2..=3, Paying::Any),
+        situation: change_the_list,
+        check: refusal("SESSION.MISROUTED"),
+    },
+    Promise {
+        name: "altered_journal_refused",
+        claim: "A session whose journal was altered gives `CHAIN.BROKEN`, and nothing of it is posted.",
+        source: "docs/cluster/netting.md, The hash chain",
+        needs: ANY,
+        situation: alter_a_journal,
+        check: refusal("CHAIN.BROKEN"),
+    },
+    Promise {
+        name: "altered_balance_refused",
+        claim: "An altered balance gives `LEDGER.ALTERED` until a `reconcile`, while other payments continue.",
+        source: "docs/cluster/netting.md, What is altered",
+        needs: ANY,
+        situation: alter_a_balance,
+        check: refusal("LEDGER.ALTERED"),
+    },
+    Promise {
+        name: "lost_history_reported",
+        claim: "A follower of the feed gets `HISTORY.CHANGED` if a settlement that it has seen is lost, and health counts the loss.",
+        source: "docs/cluster/netting.md, Results",
+        needs: WHOLE,
+        situation: lose_a_settlement,
+        check: refusal("HISTORY.CHANGED"),
+    },
+];
+
+/// From when on a node's requests succeed at once. None while a fault impairs them.
+pub(super) fn usable_from(facts: &Facts, host: HostIx) -> Option<Instant> {
+    let client = &facts.ledger.clients[host.0];
+    let is_sound = facts.is_uniform && facts.has_right_rates && facts.ledger.is_trusted();
+
+    // After a crash, a node waits for peers that it hears but that have not reached the new instance.
+    let may_be_disputed = facts.settings.has_whole_nodes()
+        && facts.ledger.crashed_at.is_some()
+        && (facts.settled_since().is_none()
+            || facts.running.iter().any(|peer| !facts.ledger.clients[peer.0].is_unimpaired()));
+
+    (is_sound && !may_be_disputed && facts.active().contains(host) && client.is_unimpaired())
+        .then_some(client.usable_from)
+}
+
+/// Whether every session can be settled.
+fn is_intact(facts: &Facts) -> bool {
+    !facts.ledger.has_tampering && facts.ledger.lost_at.is_none()
+}
+
+/// Opens a session, and returns when.
+fn pay(situation: &mut Situation) -> u64 {
+    situation.when_calm(deposit("record"))
+}
+
+fn oldest_session(facts: &Facts, host: HostIx) -> Option<&Session> {
+    let own = facts.ledger.sessions.values().filter(|session| session.writer == Some(host));
+    own.min_by_key(|session| session.opened_at).filter(|_| is_intact(facts))
+}
+
+fn session_settles(facts: &Facts, host: HostIx) -> Option<Due> {
+    let session = oldest_session(facts, host)?;
+    let expires_at = session.opened_at.after(facts.settings.epoch());
+    if usable_from(facts, host)? > expires_at {
+        return None;
+    }
+    Some(
+        Due::new(session.opened_at, session.is_settled)
+            .plus(facts.ledger.settling_beyond(expires_at, &facts.settings)),
+    )
+}
+
+fn outage_at_the_end_of_a_session(situation: &mut Situation) {
+    let epoch_ms = ms(situation.settings.epoch());
+    let from_ms = pay(situation) + situation.draw.between(100, epoch_ms - 100);
+    let state = situation.draw.pick(&["read_only", "read_only", "away"]);
+
+    let lasts_ms = epoch_ms + situation.draw.between(0, 4_000);
+    let end_ms = situation.during(from_ms, lasts_ms, store(state));
+    if state == "away" {
+        situation.wait_until(end_ms + ms(PATIENCE + situation.settings.verification()));
+    }
+}
+
+fn settlement_retried(facts: &Facts, host: HostIx) -> Option<Due> {
+    let session = oldest_session(facts, host)?;
+    let usable_from = usable_from(facts, host)?;
+    if usable_from <= session.opened_at.after(facts.settings.epoch()) {
+        return None;
+    }
+
+    let since = facts.ledger.clients[host.0].changed_at;
+    let settling = facts.ledger.settling_beyond(usable_from.after(seconds(1)), &facts.settings);
+    Some(Due::new(since, session.is_settled).plus(usable_from.since(since) + settling))
+}
+
+fn orphan_age(settings: &Settings) -> Duration {
+    millis(settings.netting.as_ref().and_then(|netting| netting.sweep.settle_older_than_ms).unwrap_or(0))
+}
+
+fn sweep_interval(settings: &Settings) -> Duration {
+    millis(settings.netting.as_ref().map_or(0, |netting| netting.sweep.every_ms))
+}
+
+fn kill_writers(situation: &mut Situation) {
+    let sessions = situation.draw.between(1, 4);
+    let paid_ms = situation.calm_ms();
+    for scope in 0..sessions {
+        situation.at(paid_ms + scope, deposit("record").with("scope", format!("s{scope}").as_str()));
+    }
+
+    let killed_ms = paid_ms + situation.draw.between(100, 900);
+    situation.at(killed_ms, on("restart", Target::ALL));
+    situation.wait_until(killed_ms + sessions * ms(sweep_interval(&situation.settings)));
+}
+
+fn orphan_swept(facts: &Facts, host: HostIx) -> Option<Due> {
+    let (ledger, settings) = (&facts.ledger, &facts.settings);
+    let sweep = &settings.netting.as_ref()?.sweep;
+    let is_first = facts.running.iter().next() == Some(host);
+    if !is_first || sweep.settle_older_than_ms.is_none() || !is_intact(facts) || ledger.has_clock_step {
+        return None;
+    }
+
+    let orphans = ledger.sessions.values().filter(|session| session.writer.is_none());
+    let session = orphans.min_by_key(|session| session.newest_at)?;
+
+    // A node whose turn it is to check a session may fail before it has settled that session.
+    let mut sweeps_from = facts.gossip.changed_at;
+    for node in facts.running.iter() {
+        sweeps_from = sweeps_from.max(usable_from(facts, node)?);
+    }
+
+    let old_at = session.newest_at.after(orphan_age(settings));
+    let sweeps = u32::try_from(ledger.unsettled_max).ok()?.div_ceil(sweep.limit);
+    let queueing = (sweep_interval(settings) + settings.trip()) * sweeps.saturating_sub(1);
+    let waiting = sweeps_from.since(old_at) + queueing;
+
+    let settling = ledger.settling_beyond(old_at.after(waiting + sweep_interval(settings)), settings);
+    Some(Due::new(session.newest_at, session.is_settled).plus(waiting + settling))
+}
+
+fn pay_during_an_outage(situation: &mut Situation) {
+    situation.is_scripted = true;
+    let at_ms = pay(situation) + 1_200;
+    situation.at(at_ms, store("away"));
+
+    let op = situation.draw.pick(&["record", "transfer"]);
+    let wait_ms = situation.draw.pick(&[10, 1_000, 6_000]);
+    situation.at(at_ms + wait_ms, deposit(op));
+}
+
+fn silent_store_answered(facts: &Facts, host: HostIx) -> Option<Due> {
+    let client = &facts.ledger.clients[host.0];
+    let payment = client.payment.filter(|_| client.spec.state == StoreState::Away)?;
+    (facts.has_right_rates && facts.active().contains(host))
+        .then(|| Due::new(payment.at, payment.answered_at.is_some()))
+}
+
+fn issue_for_a_while(situation: &mut Situation) {
+    // With a history, there is something to credit at the start.
+    situation.hosts.iter_mut().for_each(|host| host.issued = 1_000);
+    situation.wait_until(35_000);
+}
+
+fn issued_is_credited(facts: &Facts, host: HostIx) -> Option<Due> {
+    let credited_at = facts.ledger.clients[host.0].credited_at?;
+
+    // A supply that only grows can stop the reports by nothing but an overflow.
+    let is_growing = facts.has_right_clocks && facts.has_all_rows && !facts.may_exhaust_currency();
+    (is_growing && usable_from(facts, host)? <= credited_at).then_some(Due::new(credited_at, false))
+}
+
+fn stop_during_an_outage(situation: &mut Situation) {
+    situation.is_scripted = true;
+    let at_ms = situation.when_calm(deposit("record")) + 100;
+    let state = situation.draw.pick(&["away", "read_only"]);
+
+    situation.at(at_ms, store(state));
+    let wait_ms = situation.draw.between(1, 600);
+    situation.at(at_ms + wait_ms, on("stop", Target::ALL));
+    situation.at(at_ms + 7_500, on("restart", Target::DOWN));
+}
+
+fn shutdown_gives_up(facts: &Facts, host: HostIx) -> Option<Due> {
+    let process = facts.process(host);
+    let client = &facts.ledger.clients[host.0];
+    let stopped_at = process.stopped_at?;
+
+    let is_undisturbed =
+        !facts.is_paused(host) && process.awake_since < stopped_at && process.down_at.is_none();
+    if !is_undisturbed || !client.cannot_write() || client.usable_from > stopped_at {
+        return None;
+    }
+
+    // The node first waits for the store to confirm its hand-over. Reading a journal is progress, even on a read-only store.
+    let handover = if facts.ledger.has_any_takeover() { seconds(2) } else { Duration::ZERO };
+    let due = Due::new(stopped_at, process.goodbye_at.is_some());
+    (client.settled_step_at < stopped_at).then(|| due.plus(handover))
+}
+
+fn stop_while_paying(situation: &mut Situation) {
+    let latency = situation.draw.millis(20, 150);
+    let host = one(situation.host());
+    let at_ms = situation.calm_ms();
+    situation.at(at_ms, action("store").with("latency", latency));
+
+    let stop_ms = at_ms + 600;
+    for scope in ["s0", "s1", "s2", "s3"] {
+        let before_ms = situation.draw.between(10, 500);
+        situation.at(stop_ms - before_ms, deposit("record").with("scope", scope));
+    }
+    situation.at(stop_ms - 10, deposit("transfer").with("on", host.clone()));
+    situation.at(stop_ms, on("stop", host.clone()));
+    situation.at(stop_ms + 10, deposit("transfer").with("on", host.clone()));
+    situation.at(stop_ms + 10, call("status").with("on", host.clone()));
+    situation.at(stop_ms + 6_000, on("restart", host));
+}
+
+/// Plans steps one after another on a healthy cluster without other clients.
+fn script(situation: &mut Situation, steps: impl IntoIterator<Item = Action>) {
+    situation.is_scripted = true;
+    let mut at_ms = situation.calm_ms();
+
+    for step in steps {
+        let pause_ms = if step.is("restart") { ms(situation.settings.verification()) } else { 100 };
+        situation.at(at_ms, step);
+        at_ms += pause_ms;
+    }
+}
+
+fn reuse_a_key(situation: &mut Situation) {
+    let op = situation.draw.pick(&["record", "transfer"]);
+    let first = deposit(op).with("key", "order");
+    let between = situation.draw.pick(&[0, 1, 2]);
+    let between = [call("settle"), on("restart", Target::ALL)].into_iter().take(between);
+
+    let repeats =
+        [first.clone(), first.clone().with("amount", Value::Count(6)), first.clone(), call("balances")];
+    script(situation, [first].into_iter().chain(between).chain(repeats));
+}
+
+fn overdraw(situation: &mut Situation) {
+    let op = situation.draw.pick(&["record", "transfer"]);
+    let spend = |key: &str, amount| call(op).with("key", key).with("amount", Value::Count(amount));
+    let lookup = call(if op == "record" { "find_movement" } else { "find_transfer" }).with("key", "too-much");
+
+    let fund = deposit("transfer");
+    let steps = [
+        fund.clone(),
+        spend("too-much", 6),
+        spend("exact", 5),
+        spend("one-more", 1),
+        fund.clone(),
+        fund,
+        spend("too-much", 6),
+        lookup,
+    ];
+    script(situation, steps);
+}
+
+fn spend_pending_money(situation: &mut Situation) {
+    let spend = call("batch")
+        .with("amount", Value::Count(5))
+        .with("count", Value::Count(situation.draw.between(2, 4)));
+    let settle = call("settle").with("scope", "s1");
+    script(situation, [deposit("record").with("scope", "s1"), spend.clone(), settle, spend]);
+}
+
+fn batch_into_a_closed_session(situation: &mut Situation) {
+    // A request with one movement has no order.
+    for netting in situation.hosts.iter_mut().filter_map(|host| host.netting.as_mut()) {
+        netting.batch_max = netting.batch_max.max(2);
+    }
+
+    let batch = call("batch")
+        .with("amount", Value::Count(5))
+        .with("count", Value::Count(situation.draw.between(2, 9)));
+    script(
+        situation,
+        [deposit("transfer"), call("open_session"), call("recover").with("on", Target::ALL), batch],
+    );
+}
+
+fn fill_a_session(situation: &mut Situation) {
+    // The session has to fill up before it expires.
+    for netting in situation.hosts.iter_mut().filter_map(|host| host.netting.as_mut()) {
+        netting.batch_max = 512;
+        netting.epoch_max_age_ms = netting.epoch_max_age_ms.max(3_000);
+        netting.sweep.settle_older_than_ms = None;
+    }
+
+    let batch = |count| call("batch").with("count", Value::Count(count));
+    let rest = situation.draw.between(96, 110);
+    script(situation, [deposit("transfer"), batch(4_000), batch(rest)]);
+}
+
+fn full_session_ends(facts: &Facts, host: HostIx) -> Option<Due> {
+    let own = facts.ledger.sessions.values().filter(|session| session.writer == Some(host));
+    let (session, full_at) = own.filter_map(|session| Some((session, session.full_at?))).next()?;
+
+    let settling = facts.ledger.settling_beyond(full_at, &facts.settings);
+    (is_intact(facts) && usable_from(facts, host)? <= full_at)
+        .then(|| Due::new(full_at, session.is_settled).plus(settling))
+}
+
+fn withdraw(situation: &mut Situation) {
+    situation.is_scripted = true;
+    let scopes = situation.draw.pick(&[1, 2]);
+    let spec = Transfers { scopes, wallets: 4, fund: 200, withdrawals_ppm: 300_000, ..Transfers::USUAL };
+    situation.work(Work::Transfer(spec), 20);
+    situation.wait_until(1_500);
+}
+
+fn change_the_list(situation: &mut Situation) {
+    situation.is_scripted = true;
+    let newcomer = situation.hold_back_last();
+    let at_ms = situation.when_calm(on("add_node", one(newcomer)));
+
+    // The new list takes up to 3 s to reach each node.
+    for round_ms in [at_ms - 200, at_ms + 1_500, at_ms + 3_500] {
+        for scope in ["s0", "s1", "s2"] {
+            situation.at(round_ms, deposit("record").with("scope", scope).with("on", Target::ALL));
+        }
+    }
+}
+
+fn alter_a_journal(situation: &mut Situation) {
+    let payment = deposit("record").with("key", "altered");
+    let tamper = action("tamper_journal").with("scope", "s0");
+    script(situation, [payment, tamper, call("settle"), call("recover"), call("sweep"), call("balances")]);
+}
+
+fn alter_a_balance(situation: &mut Situation) {
+    let tamper = action("tamper_balance").with("account", "wallet:0");
+    let spend = call(situation.draw.pick(&["record", "transfer"]));
+    let other = deposit("transfer").with("payee", "wallet:1");
+    let read = call("balances").with("account", "wallet:0");
+    script(
+        situation,
+        [deposit("transfer"), tamper, spend.clone(), other, read.clone(), call("reconcile"), spend, read],
+    );
+}
+
+fn lose_a_settlement(situation: &mut Situation) {
+    situation.is_scripted = true;
+    let at_ms = situation.when_calm(deposit("transfer")) + 100;
+
+    situation.during(at_ms, 1_510, store("unsynced"));
+    situation.at(at_ms + 100, deposit("record"));
+    situation.at(at_ms + 200, deposit("transfer").with("on", Target::ALL));
+    situation.at(at_ms + 300, call("settle"));
+    situation.at(at_ms + 600, call("settlements"));
+    situation.at(at_ms + 1_500, action("crash_store").with("crash", Value::Truth(true)));
+
+    // A later settlement must not pass for the lost one.
+    let back_ms = at_ms + 3_000 + ms(situation.settings.verification());
+    if situation.draw.one_in(2) {
+        situation.at(back_ms, deposit("record"));
+        situation.at(back_ms + 100, call("settle"));
+    }
+    situation.at(back_ms + 300, call("settlements"));
+    situation.at(back_ms + 1_500, call("settlements"));
+
+    // The reference model trusts health only long after the crash.
+    let quiet_ms = at_ms + 30_000 + ms(situation.settings.suspicion);
+    situation.at(quiet_ms, call("status").with("on", Target::ALL));
+}
