@@ -15,6 +15,7 @@ mod errors;
 mod explain;
 mod fuzz;
 mod pages;
+mod promises;
 mod released;
 mod replay;
 mod report;

@@ -237,6 +237,7 @@ const TEETH: &[(&str, Breakage, &str)] = &[
     ("reference_model", Guard("refusals_have_causes"), "every-call"),
     ("reference_model", Guard("calls_end"), "every-call"),
     ("reference_model", Guard("statements_exact"), "every-call"),
+    ("promises", Guard("silent_nodes_removed"), "takeover-dead-owner"),
     ("reference_model", Guard("appends_fenced"), "takeover-paused-owner"),
     ("reference_model", Guard("silent_nodes_removed"), "takeover-dead-owner"),
     ("reference_model", Guard("unreachable_nodes_removed"), "takeover-cut-off"),

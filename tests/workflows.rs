@@ -216,7 +216,7 @@ fn init_refuses_a_test_target_or_a_commit_that_cannot_be_one() {
 
 #[test]
 #[ignore = "slow"]
-fn the_workflow_of_the_cluster_fuzzes_partitions_on_turmoil() {
+fn the_workflow_of_the_cluster_finds_a_failure_and_keeps_it() {
     let repository = Repository::new("cluster");
     repository.sh("firedrill init");
     repository.job("schedule", &[]);
@@ -224,7 +224,7 @@ fn the_workflow_of_the_cluster_fuzzes_partitions_on_turmoil() {
     let too_strict = "time_limit = '10s'\nnodes.count = 3\n[[expect]]\nnever = { event.suspect = 'any' }\nin_fuzz = 'every'\n";
     repository.write("scenarios/failover.toml", too_strict);
     let finding = repository.finds_and_keeps("firedrill");
-    assert!(finding.contains("turmoil"), "{finding}");
+    assert!(finding.contains("--profile"), "{finding}");
 }
 
 #[test]

@@ -1,6 +1,6 @@
 # A campaign on Kubernetes, with one unprivileged pod per shard.
 #
-# For the built-in cluster, set FIREDRILL_PROFILE. For a server, add it and its scenario to the image, and set FIREDRILL_FILE. For a
+# As it stands, it tests the built-in cluster. For a server, add it and its scenario to the image, and set FIREDRILL_FILE. For a
 # state machine, also replace `firedrill` with a binary that calls `firedrill::command::main`. The number of shards appears in
 # `completions`, `parallelism` (which may be lower) and FIREDRILL_SHARDS. Put your image's name below, then run:
 #
@@ -64,14 +64,8 @@ spec:
           env:
             - name: FIREDRILL_SHARDS
               value: "8"
-            # One profile a Job. For your own system, build an image from this one, and name a scenario in FIREDRILL_FILE.
-            - name: FIREDRILL_PROFILE
-              value: all
-            # Partitions against the production network code. Remove these two for every fault, or for your own system.
-            - name: FIREDRILL_FAULTS
-              value: partition
-            - name: FIREDRILL_ENGINE
-              value: turmoil
+            # It checks every promise of the cluster. FIREDRILL_PROFILE, FIREDRILL_FAULTS and FIREDRILL_ENGINE narrow that down.
+            # For your own system, build an image from this one, and name a scenario in FIREDRILL_FILE.
             - name: FIREDRILL_SEEDS
               value: 0..1000000
             - name: FIREDRILL_BUDGET

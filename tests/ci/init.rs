@@ -14,9 +14,7 @@ fn what_init_writes_runs_at_once() {
 
     let workflow = yaml(&folder.join(".github/workflows/drills.yml").to_string_lossy());
     assert_eq!(workflow["permissions"], serde_json::json!({ "contents": "read" }));
-    assert!(
-        workflow.to_string().contains("fuzz scenarios/failover.toml --profile promises")
-    );
+    assert!(workflow.to_string().contains("fuzz scenarios/failover.toml --profile promises"));
     // `workflows` runs its steps.
     ended(&run(&["run", "scenarios"]), 0);
 

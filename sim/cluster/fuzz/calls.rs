@@ -6,8 +6,8 @@ use super::bursts::with_bursts;
 use super::{Venue, unusual};
 use crate::planning::draw::Draw;
 use crate::planning::planned::{self, Planned, call, insert, limit_ms, repeat};
-use crate::scenario::catalog::properties::{ClockEffect, Properties, Role};
 use crate::scenario::catalog::on;
+use crate::scenario::catalog::properties::{ClockEffect, Properties, Role};
 use crate::scenario::model::{Scenario, Start, Step, Target};
 
 /// Adds the calls and settings of a file that have a fixed time. Under other faults, calls can have other results.

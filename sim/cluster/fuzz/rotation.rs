@@ -202,3 +202,6 @@ pub(crate) fn medley(cluster: &Scenario, seed: u64, venue: Venue) -> Scenario {
     let drill = with_calls(drill, venue);
     settled(drill.clone()).unwrap_or(drill)
 }
+
+#[cfg(test)]
+mod tests;

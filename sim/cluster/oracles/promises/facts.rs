@@ -94,6 +94,8 @@ pub(super) struct Tracer<T> {
 pub(super) struct Facts {
     pub(super) now: Instant,
     pub(super) settings: Settings,
+    /// `silence_z`, which every step needs.
+    silence: Duration,
     pub(super) hosts: Vec<Host>,
     pub(super) ids: Vec<NodeId>,
     pub(super) running: HostSet,
@@ -269,11 +271,16 @@ impl Facts {
     pub(super) fn new(scenario: &Scenario, platform: Platform) -> Self {
         let hosts = &scenario.hosts;
         let net = scenario.net;
+        let settings = Settings::new(hosts, &net, platform);
+        // Nothing contradicts the clock of a single node.
+        let is_on_time =
+            |host: &crate::scenario::model::Host| host.wall_offset_us.unsigned_abs() <= CLOCK_ERROR_MAX_US;
         let has_other_secret = |host: &HostIx| hosts[host.0].config.secret != hosts[0].config.secret;
 
         Self {
             now: Instant::ZERO,
-            settings: Settings::new(hosts, &net, platform),
+            silence: settings.silence(),
+            settings,
             hosts: vec![Host::default(); hosts.len()],
             ids: hosts.iter().map(|host| host.id.clone()).collect(),
             running: HostSet::default(),
@@ -286,9 +293,7 @@ impl Facts {
             has_seed_names: scenario.seeds_by_name,
             has_plain_network: net.loss_ppm == 0 && net.reorder_ppm == 0 && net.bandwidth.is_none(),
             has_right_rates: true,
-            has_right_clocks: hosts
-                .iter()
-                .all(|host| host.wall_offset_us.unsigned_abs() <= CLOCK_ERROR_MAX_US),
+            has_right_clocks: hosts.len() == 1 || hosts.iter().all(is_on_time),
             has_all_rows: true,
             has_moved: false,
             has_strangers: false,
@@ -488,11 +493,12 @@ impl Facts {
     pub(super) fn stepped(&mut self, step: &Step<'_>, changed: Changed) -> Affected {
         let mut affected = Affected::None;
 
-        if changed.boot
+        let is_new = self.is_new_boot(step, changed);
+        if is_new
             || changed.view
             || matches!(step.cause, Cause::Command(_) | Cause::Call(_, Call::SetNodes(_)))
         {
-            affected = self.follow_membership(step, changed);
+            affected = self.follow_membership(step, is_new);
         }
         if changed.news {
             affected = affected.and(self.follow_events(step));
@@ -506,6 +512,11 @@ impl Facts {
             affected = affected.and(self.follow_state(step, changed));
         }
         affected
+    }
+
+    /// A command can reach a node before the step that boots it.
+    pub(super) const fn is_new_boot(&self, step: &Step<'_>, changed: Changed) -> bool {
+        (changed.boot || matches!(step.cause, Cause::Boot)) && !self.running.contains(step.host)
     }
 
     fn hosts_of<'a>(&self, ids: impl Iterator<Item = &'a NodeId>) -> HostSet {
@@ -534,37 +545,35 @@ impl Facts {
     }
 
     #[inline(never)]
-    fn follow_membership(&mut self, step: &Step<'_>, changed: Changed) -> Affected {
+    fn follow_membership(&mut self, step: &Step<'_>, is_new: bool) -> Affected {
         let host = step.host;
         let mut affected = Affected::None;
 
-        if let Cause::Boot = step.cause {
+        if is_new {
             self.boot(host);
-            affected = Affected::All;
-        } else if let Cause::Command(command) = step.cause {
+        }
+        if let Cause::Command(command) = step.cause {
             affected = self.follow_command(step, command);
         }
 
-        if changed.boot || matches!(step.cause, Cause::Boot | Cause::Call(..)) {
+        if is_new || matches!(step.cause, Cause::Call(..)) {
             let owners = step.node.netting().map(|netting| self.hosts_of(netting.placement().nodes().iter()));
             self.hosts[host.0].process.owners = owners.unwrap_or_default();
             affected = Affected::All;
         }
 
-        if changed.view || matches!(step.cause, Cause::Boot) {
-            let view = self.hosts_of(step.node.peers_in_view().map(|(id, _)| id)).with(host);
-            let process = &mut self.hosts[host.0].process;
-            if view != process.view {
-                process.view = view;
-
-                if view.len() > 1 {
-                    process.first_peer_at.get_or_insert(self.now);
-                }
-                self.update_agreement();
-                affected = Affected::All;
-            }
+        let view = self.hosts_of(step.node.peers_in_view().map(|(id, _)| id)).with(host);
+        let process = &mut self.hosts[host.0].process;
+        if view == process.view {
+            return affected;
         }
-        affected
+
+        process.view = view;
+        if view.len() > 1 {
+            process.first_peer_at.get_or_insert(self.now);
+        }
+        self.update_agreement();
+        Affected::All
     }
 
     fn follow_command(&mut self, step: &Step<'_>, command: &Command) -> Affected {
@@ -573,10 +582,13 @@ impl Facts {
         match command {
             Command::Increment { counter, .. } => {
                 let is_free = self.increment.as_ref().is_none_or(|tracer| self.is_finished(tracer));
-                if !is_free || step.node.sizes().counters > COUNTERS_TRACED_MAX {
+                let total = step.node.counter(counter);
+
+                // A counter that has saturated changes no more.
+                if !is_free || total == u64::MAX || step.node.sizes().counters > COUNTERS_TRACED_MAX {
                     return Affected::None;
                 }
-                self.increment = Some(self.tracer(host, (counter.clone(), step.node.counter(counter))));
+                self.increment = Some(self.tracer(host, (counter.clone(), total)));
                 return Affected::Only(Subsystem::Counters);
             }
             Command::Leave => {
@@ -662,7 +674,11 @@ impl Facts {
     #[inline(always)]
     fn follow_state(&mut self, step: &Step<'_>, changed: Changed) -> Affected {
         let process = self.process(step.host);
-        if process.is_ready && !changed.issuance {
+        // A standstill begins with time alone.
+        let may_stand_still =
+            !process.lease.reports_standstill && self.now.since(process.tip_rose_at) > self.silence;
+        let has_turned = changed.issuance || changed.boot || may_stand_still;
+        if process.is_ready && !has_turned {
             return Affected::None;
         }
 
@@ -671,7 +687,7 @@ impl Facts {
         let stands_by =
             node.issuance().is_none_or(|issuance| issuance.stands_by() && issuance.missing_rows() == 0);
         let is_ready = has_caught_up && stands_by;
-        let lease = if changed.issuance || changed.boot { self.lease_of(node) } else { process.lease };
+        let lease = if has_turned { self.lease_of(node) } else { process.lease };
 
         let affected = if (has_caught_up, is_ready) != (process.has_caught_up, process.is_ready) {
             Affected::All

@@ -17,7 +17,7 @@ use super::row::{Check, Due, Evidence, Paying, Promise, RULE, Simulates, Timed};
 use super::settings::Platform;
 use super::table::promises;
 use crate::engine::api::{CallNumber, Observation, Operation};
-use crate::engine::{Cause, ExtraFault, Fault, Loss, OwnFault, Step, Transaction, call_words};
+use crate::engine::{ExtraFault, Fault, Loss, OwnFault, Step, Transaction, call_words};
 use crate::oracles::rule::{Rule, violation};
 use crate::oracles::subsystem::Subsystem;
 use crate::scenario::model::{HostIx, Scenario};
@@ -126,8 +126,9 @@ impl Monitor {
     pub(crate) fn stepped(&mut self, world: &World, step: &Step<'_>, changed: Changed) -> Judgement {
         self.advance(world, step.at)?;
 
+        let is_new = self.facts.is_new_boot(step, changed);
         let affected = self.facts.stepped(step, changed);
-        if let Cause::Boot = step.cause {
+        if is_new {
             self.facts.ledger.booted(self.facts.now, step.host, &self.facts.settings);
             self.follow_silences(HostSet::default());
         }

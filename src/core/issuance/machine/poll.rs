@@ -56,6 +56,20 @@ impl Issuance {
             }
             return;
         }
+        self.close_round(now);
+        if self.next_check <= now.instant {
+            // While there is no issuer, nobody should wait for the next check.
+            let pause = if self.has_holder_left(now.instant) { self.spans.probe } else { self.spans.check };
+            self.next_check = now.instant.after(pause);
+            self.check(now);
+
+            // The last node of a handover has nobody to ask, and no answer would wake it.
+            self.close_round(now);
+        }
+    }
+
+    /// Decides the election if its round is over.
+    fn close_round(&mut self, now: Now) {
         if let Some(round) = self.round.take() {
             match round.outcome(now.instant) {
                 Outcome::Waiting(_) => self.round = Some(round),
@@ -70,12 +84,6 @@ impl Issuance {
                     self.decided(decision);
                 }
             }
-        }
-        if self.next_check <= now.instant {
-            // While there is no issuer, nobody should wait for the next check.
-            let pause = if self.has_holder_left(now.instant) { self.spans.probe } else { self.spans.check };
-            self.next_check = now.instant.after(pause);
-            self.check(now);
         }
     }
 

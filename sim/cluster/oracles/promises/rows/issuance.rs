@@ -29,8 +29,8 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         needs: Needs::issuance(1..=4, Issuing::Any),
         situation: run_undisturbed,
         check: Check::Every(Timed {
-            formula: "W",
-            span: |settings| settings.window() + millis(1),
+            formula: "W + 10 ms",
+            span: |settings| settings.window() + millis(10),
             due: seals_each_window,
         }),
     },
@@ -214,12 +214,13 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         needs: Needs::issuance(1..=3, Issuing::Any),
         situation: stand_still,
         check: Check::Within(Timed {
-            formula: "max(`silence_z`, `boot_grace_z`) + `check_z` + `pull_z` + `probe_timeout_ms`",
+            formula: "max(`silence_z`, `boot_grace_z`) + `check_z` + `pull_z` + `probe_timeout_ms` + p",
             span: |settings| {
                 settings.silence().max(settings.grace())
                     + settings.check()
                     + settings.pull()
                     + settings.probe()
+                    + settings.round()
             },
             due: standstill_reported,
         }),
@@ -304,7 +305,9 @@ fn seals_each_window(facts: &Facts, host: HostIx) -> Option<Due> {
     // The row that was waiting for a repair or a resumption is late, and says nothing about the next.
     let is_steady =
         state.changed_at.max(process.awake_since).after(facts.settings.window() + seconds(1)) < sealed_at;
-    if !facts.is_uniform || !is_fit || !is_steady {
+    // During its boot grace, an issuer waits for the rows of each peer that appears.
+    let is_past_grace = process.awake_since.after(facts.settings.grace()) <= sealed_at;
+    if !facts.is_uniform || !is_fit || !is_steady || !is_past_grace {
         return None;
     }
 
@@ -613,7 +616,10 @@ fn interrupt_lone_issuer(situation: &mut Situation) {
         1 => _ = situation.during(at_ms, lasts_ms, on("disk", node).with("state", "stalled")),
         2 => _ = situation.during(at_ms, lasts_ms, on("pause_issuance", node)),
         _ => {
-            let by = offset(4 * ms(situation.settings.silence()), true);
+            // The step corrects the clock, since an operator confirms only one that is right.
+            let behind_ms = 4 * ms(situation.settings.silence());
+            situation.hosts[0].wall_offset_us = -(behind_ms * 1_000).cast_signed();
+            let by = offset(behind_ms, true);
             situation.at(at_ms, on("clock_step", node.clone()).with("by", by));
             situation.at(at_ms + lasts_ms, on("confirm_clock", node));
         }

@@ -1,0 +1,92 @@
+//! The campaign that checks the promises of the cluster, and the findings of calls, as a user of the command sees them.
+
+use std::fs;
+
+use serde_json::Value;
+
+use crate::backends::{CLUSTER, Drills};
+
+const SETTINGS: &str = "time_limit = '20s'\nnodes.count = 3
+config.cluster = { push_interval_ms = 300, suspicion_timeout_ms = 1700 }\nnet.latency = '4ms'";
+
+fn drills(test: &str, text: &str) -> Drills {
+    let drills = Drills::new(CLUSTER, test);
+    fs::write(drills.folder.join("drill.toml"), text).expect("the folder can be written");
+    drills
+}
+
+fn row<'a>(report: &'a Value, name: &str) -> &'a Value {
+    let mut rows = report["promises"].as_array().into_iter().flatten();
+    rows.find(|row| row["name"] == name).expect("every promise has a row")
+}
+
+#[test]
+fn a_campaign_checks_the_promises_with_the_settings_of_a_file_and_ends_with_their_table() {
+    let drills = drills("promises-file", SETTINGS);
+    let campaign = "fuzz @drill.toml --profile promises --engine event --wire fast --seeds 5..10";
+
+    // Seed 7 kills a member of a small cluster. Its deadline is the file's S + L, and a millisecond for the harness.
+    let report = drills.json(campaign, 0, "promises");
+    let slowest = &row(&report, "dead_member_leaves")["slowest"];
+    assert_eq!(slowest["deadline_us"].as_u64().unwrap() / 1_000, 1_705);
+    assert!((1_300_000..1_705_000).contains(&slowest["took_us"].as_u64().unwrap()), "{slowest}");
+
+    let text = drills.says(&format!("{campaign} --report @page.html"), 0, "dead_issuer_replaced not tried");
+    assert!(text.contains("dead_member_leaves  ") && text.contains("kept in"), "{text}");
+    let page = fs::read_to_string(drills.folder.join("page.html")).unwrap();
+    assert!(page.contains("A killed member of a small cluster leaves every view."));
+}
+
+#[test]
+fn the_tables_of_shards_add_up_to_that_of_the_campaign() {
+    let drills = drills("promises-shards", SETTINGS);
+    let campaign = "fuzz @drill.toml --profile promises --engine event --wire fast --seeds 0..8";
+    let whole = drills.json(campaign, 0, "promises");
+
+    for shard in 1..=2 {
+        let report = drills.json(&format!("{campaign} --shard {shard}/2"), 0, "");
+        fs::write(drills.folder.join(format!("{shard}.json")), report.to_string()).unwrap();
+    }
+    assert_eq!(drills.json("merge @1.json @2.json", 0, "")["promises"], whole["promises"]);
+    assert!(row(&whole, "views_form")["kept"].as_u64().unwrap() > 2);
+}
+
+#[test]
+fn only_the_profile_of_promises_takes_a_file_and_plain_fuzz_mentions_it() {
+    let drills = drills("promises-flags", SETTINGS);
+
+    let (code, _, err) = drills.output("fuzz @drill.toml --profile netting");
+    assert!(code == 2 && err.contains("cannot be used with a file"), "{err}");
+
+    let (_, out, err) = drills.output("fuzz --seeds 0..1");
+    assert_eq!(err.matches("--profile promises").count(), 1, "{err}");
+    assert!(!out.contains("not tried"), "{out}");
+}
+
+/// Nothing but time is wrong here, and the drill ends before any other invariant could notice.
+#[test]
+fn a_missed_deadline_names_its_promise() {
+    let drill = "time_limit = '14s'\nnodes.count = 2\nconfig.netting.sweep.settle_older_than_ms = 120000
+step = [{ at = '0s', takeover = true }, { at = '5s', kill = 'a' }]";
+    let drills = drills("promises-missed", drill);
+
+    drills.says("run @drill.toml", 0, "PASS");
+    let run = drills.json("run @drill.toml --sabotage silent_nodes_removed", 1, "");
+    assert_eq!(run["violation"]["fact"], "the promise silent_node_removed does not hold for a");
+    assert_eq!(run["violation"]["source"], "docs/cluster/netting.md, Take-over");
+}
+
+#[test]
+fn a_finding_names_the_few_calls_that_it_needs_and_explain_shows_those_on_its_key() {
+    let drill = "time_limit = '12s'\nnodes.count = 1\nconfig.netting = {}
+step = [{ at = '1s', every = '50ms', until = '11s', call = 'any' }]";
+    let drills = drills("drawn-calls", drill);
+
+    drills.says("shrink @drill.toml --sabotage content_compared -o @small.toml", 0, "");
+    let small = fs::read_to_string(drills.folder.join("small.toml")).unwrap();
+    assert!(!small.contains("\"any\""), "{small}");
+    assert!((2..=4).contains(&small.matches("[[step]]").count()), "{small}");
+
+    let story = drills.says("explain @small.toml --sabotage content_compared", 1, "");
+    assert_eq!(story.matches("receives record(").count(), 2, "{story}");
+}
