@@ -1,3 +1,5 @@
+//! Tests of the rotation: what any run of seeds covers, and that a correct cluster keeps each promise.
+
 use std::collections::BTreeSet;
 
 use super::*;

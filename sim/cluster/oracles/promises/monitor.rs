@@ -10,7 +10,8 @@ use firedrill::outcome::Violation;
 use firedrill_core::netting::machine::Call;
 use firedrill_core::time::Instant;
 
-use super::facts::{Affected, Facts};
+use super::facts::Facts;
+use super::facts::steps::Affected;
 use super::host_set::{HOSTS_MAX, HostSet};
 use super::ledger::{STEADY, Silence};
 use super::row::{Check, Due, Evidence, Paying, Promise, RULE, Simulates, Timed};

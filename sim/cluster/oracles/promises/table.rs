@@ -1,15 +1,17 @@
 //! The table of all promises.
 
 use super::row::Promise;
-use super::rows::{gossip, health, issuance, netting, takeover};
+use super::rows::{failover, gossip, health, issuance, netting, takeover, verification};
 
 /// The promises under the headings of their page.
-pub(crate) const SECTIONS: [(&str, &[Promise]); 5] = [
+pub(crate) const SECTIONS: [(&str, &[Promise]); 7] = [
     ("Gossip and counters", gossip::PROMISES),
     ("Issuance", issuance::PROMISES),
+    ("Failover", failover::PROMISES),
     ("Netting", netting::PROMISES),
     ("Take-over", takeover::PROMISES),
-    ("Health and verification", health::PROMISES),
+    ("Health", health::PROMISES),
+    ("Verification of the store", verification::PROMISES),
 ];
 
 pub(crate) fn promises() -> impl Iterator<Item = &'static Promise> + Clone {

@@ -3,8 +3,10 @@
 //! Each row is followed by its situation and by the function that says what is due. A deadline repeats the manual's numbers, and
 //! takes none from the code that it judges.
 
+pub(super) mod failover;
 pub(super) mod gossip;
 pub(super) mod health;
 pub(super) mod issuance;
 pub(super) mod netting;
 pub(super) mod takeover;
+pub(super) mod verification;
