@@ -19,6 +19,7 @@ const HEALTHY: &[&str] = &["scenarios/gossip/partition-heal.toml"];
 const BACK: &str = r#"name = "back"
 about = "b comes back two hours in the past."
 time_limit = "25s"
+oracles.off.promises = "a missed deadline would end the drill early"
 [nodes]
 names = ["a", "b", "c"]
 [[step]]

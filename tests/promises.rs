@@ -72,14 +72,14 @@ step = [{ at = '0s', takeover = true }, { at = '5s', kill = 'a' }]";
 
     drills.says("run @drill.toml", 0, "PASS");
     let run = drills.json("run @drill.toml --sabotage silent_nodes_removed", 1, "");
-    assert_eq!(run["violation"]["fact"], "the promise silent_node_removed does not hold for a");
+    assert_eq!(run["violation"]["fact"], "the promise silent_node_removed is not kept for a");
     assert_eq!(run["violation"]["source"], "docs/cluster/netting.md, Take-over");
 }
 
 #[test]
 fn a_finding_names_the_few_calls_that_it_needs_and_explain_shows_those_on_its_key() {
     let drill = "time_limit = '12s'\nnodes.count = 1\nconfig.netting = {}
-step = [{ at = '1s', every = '50ms', until = '11s', call = 'any' }]";
+step = [{ at = '1s', every = '10ms', until = '11s', call = 'any' }]";
     let drills = drills("drawn-calls", drill);
 
     drills.says("shrink @drill.toml --sabotage content_compared -o @small.toml", 0, "");

@@ -59,7 +59,7 @@ fn a_shard_plays_the_chosen_faults_on_the_chosen_engine_with_failover_and_nettin
     let shard = output(&mut pod);
     ended(&shard, 0);
     let report: Value = serde_json::from_str(&out(&shard)).unwrap();
-    assert_eq!(report["profile"], "all");
+    assert_eq!(report["profile"], "promises");
     assert_eq!(report["mix"]["engine"], "event");
     assert_eq!(report["faults"], serde_json::json!(["partition"]));
 }

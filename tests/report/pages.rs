@@ -154,7 +154,7 @@ fn the_command_writes_pages_and_ends_as_the_run_did() {
     let (code, _) = firedrill(&["run", drill, "--report", &to]);
     assert_eq!((code, written() == alone), (Some(0), true), "both draw the same page");
     let (code, _) = firedrill(&["report", drill, "--sabotage", "refutation", "-o", &to]);
-    assert_eq!((code, written().contains("it lacks: [b]")), (Some(1), true));
+    assert_eq!((code, written().contains("earlier_clock_rejoins is not kept")), (Some(1), true));
     let (code, errors) = firedrill(&["run", "scenarios/gossip", "--report", &to]);
     assert!(code == Some(2) && errors.contains("name one scenario") && !page.exists(), "{errors}");
     let (code, errors) = firedrill(&["report", drill, "-o", "no/such/folder/page.html"]);

@@ -21,7 +21,7 @@ const TESTBED: Package = Package {
         ("model", "ordering verdict text file seeds outcome exit scenario schema clients record"),
         ("running", "cost stop progress stall inspect orchestrator system fuzz drill pool"),
         ("analysis", "artifact shrink steer why explain backend replay campaign"),
-        ("output", "terminal promises results survival page story"),
+        ("output", "terminal results promises survival page story"),
         ("adapters", "interface systems"),
         ("frontend", "starter command library variables harness in_test compat"),
     ],

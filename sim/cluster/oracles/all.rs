@@ -273,6 +273,7 @@ mod tests {
                 "docs/cluster/issuance.md, ",
                 "docs/cluster/netting.md, ",
                 "docs/cluster/drills.md, ",
+                "docs/cluster/promises.md, ",
             ];
             assert!(page.iter().any(|page| rule.source.starts_with(page)), "{}", rule.name);
         }

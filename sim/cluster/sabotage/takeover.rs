@@ -21,6 +21,7 @@ pub(super) const TABLE: &[Sabotage] = &[
         without: "the scopes of a dead node stay down",
         drill: "kill a node, and leave it down",
         shown: shown_in("takeover-dead-owner"),
+        caught_by: &["reference_model", "promises"],
         ..TAKEOVER
     },
     Sabotage {

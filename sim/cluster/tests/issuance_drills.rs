@@ -101,6 +101,7 @@ const STILL: &[(&str, &str)] = &[
     ("peer-leaves-early", "whoever told everything and left takes nothing back"),
     ("only-one-issues", "whoever never spoke of the issuance is no peer in it"),
     ("issuer-begins-wrong", "an issuer that says it cannot begin is not waited for"),
+    ("handover-to-the-last-node", "a round without peers has no answer to wait for"),
     ("quiet-hour", "nothing happens in it"),
     ("disk-retried", "the pause before a write is repeated is a number"),
     ("pull-repeated", "so is the pause before a pull is repeated"),

@@ -244,7 +244,7 @@ fn an_expectation_that_held_is_never_the_reason_of_a_smaller_drill() {
 
 #[test]
 fn a_sabotaged_drill_goes_on_showing_the_guard() {
-    let off = ["view_no_down", "dead_leaves_view", "views_agree", "silent_buried"];
+    let off = ["view_no_down", "dead_leaves_view", "views_agree", "silent_buried", "promises"];
     let off: String = off.iter().map(|oracle| format!("{oracle} = \"not now\"\n")).collect();
     let text = format!(
         "name = \"d\"\nabout = \"d.\"\ntime_limit = \"20s\"\nnodes = {{ names = [\"a\", \"b\"] }}\n\

@@ -392,9 +392,10 @@ fn broken(
     let contradiction = if let Check::Always(_) = promise.check {
         format!("its conditions have held since {since}")
     } else {
-        format!("it had {} from {since} ({})", span(missed.deadline), promise.deadline().replace('`', ""))
+        let formula = promise.deadline().replace('`', "");
+        format!("the manual allows {} from {since}: {formula}", span(missed.deadline))
     };
-    let fact = format!("the promise {} does not hold for {name}", promise.name);
+    let fact = format!("the promise {} is not kept for {name}", promise.name);
 
     let rule = Rule { invariant: promise.claim, source: promise.source, ..RULE };
     violation(rule, Broken { nodes: vec![name.to_owned()], fact, contradiction }, at)
