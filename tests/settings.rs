@@ -45,7 +45,7 @@ const FLAGS: &[Case] = &[
     ("fuzz --crash-points", "", [(2, "is for drills of programs"), (2, "is for drills of programs"), (2, "no crash point")]),
     ("fuzz --shrink-for soon", "", [(2, "write a number and its unit"); 3]),
     ("fuzz --crash-points --faults kill", "", [(2, "cannot be used with"); 3]),
-    ("fuzz --profile netting", "", [(2, "cannot be used with"), NO_FLAG, (2, "cannot be used with")]),
+    ("fuzz --profile netting", "", [(2, "cannot be used with"), NO_FLAG, CLUSTER_ONLY]),
     ("fuzz --seeds 0 --engine turmoil --steer", "", [(0, "--steer has no effect"), NO_FLAG, CLUSTER_ONLY]),
     ("fuzz --seeds 0..2 --wire fast --faults=-flood", "", [(0, "faults -flood"), NO_FLAG, CLUSTER_ONLY]),
     ("fuzz --wire fast --faults flood", "", [(2, "do not work with --wire fast"), NO_FLAG, CLUSTER_ONLY]),

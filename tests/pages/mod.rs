@@ -30,6 +30,11 @@ const SHORTER: &[(&str, &str, &str)] = &[
         "time",
     ),
     ("firedrill fuzz --faults", "firedrill fuzz --seeds 0..2 --faults", "time"),
+    (
+        "firedrill fuzz --profile promises --seeds 0..150",
+        "firedrill fuzz --seeds 0..20 --profile promises",
+        "time",
+    ),
     ("firedrill fuzz --profile", "firedrill fuzz --seeds 0..20 --profile", "time"),
     ("firedrill why", "firedrill why --moments 40 --futures 50", "a busy machine would take fewer"),
     ("firedrill fuzz --seeds 0..10000", "firedrill fuzz --seeds 0..40", "time"),

@@ -98,11 +98,11 @@ fn a_broken_invariant_is_marked_with_its_two_facts() {
     browser.open("broken", &drawn("gossip/clock-back-restart.toml", &options), "");
     assert_eq!(
         text(&mut browser, ".broken h2"),
-        "the view of a is [a, c]; it lacks: [b], but the nodes that run are [a, b, c]"
+        "the promise earlier_clock_rejoins is not kept for a, but the manual allows 2.421272 s from 11.050000 s: within 4 (p + L)"
     );
     let at = place(&mut browser, "violation", "true");
     browser.hover(at);
-    assert!(text(&mut browser, "#tip").contains("it lacks: [b]"));
+    assert!(text(&mut browser, "#tip").contains("earlier_clock_rejoins"));
     assert_eq!(browser.errors, [""; 0]);
 }
 

@@ -53,6 +53,8 @@ fn any_fifty_seeds_have_a_partition_a_kill_a_clock_step_and_a_failover_on_turmoi
 #[test]
 #[ignore = "runs in .ci/run"]
 fn the_situation_of_each_promise_meets_its_conditions_and_keeps_it() {
+    let mut untried = Vec::new();
+
     for promise in promises() {
         let venue = least_venue(promise);
         let keeps_it = |seed| {
@@ -62,6 +64,9 @@ fn the_situation_of_each_promise_meets_its_conditions_and_keeps_it() {
             assert_eq!(run.record.failure(), None, "{}, seed {seed}", promise.name);
             run.promises.iter().any(|result| result.name == promise.name)
         };
-        assert!((0..3).any(keeps_it), "{} was not tried", promise.name);
+        if !(0..3).any(keeps_it) {
+            untried.push(promise.name);
+        }
     }
+    assert_eq!(untried, [""; 0]);
 }

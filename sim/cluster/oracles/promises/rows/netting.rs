@@ -128,7 +128,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         name: "batch_keeps_its_order",
         claim: "A batch that meets a closed session goes to the next one in the same order.",
         source: ACCEPTING,
-        needs: ANY,
+        needs: Needs::netting(2..=3, Paying::Any),
         situation: batch_into_a_closed_session,
         check: Check::Invariant {
             rule: "reference_model",
@@ -440,10 +440,24 @@ fn batch_into_a_closed_session(situation: &mut Situation) {
     let batch = call("batch")
         .with("amount", Value::Count(5))
         .with("count", Value::Count(situation.draw.between(2, 9)));
-    script(
-        situation,
-        [deposit("transfer"), call("open_session"), call("recover").with("on", Target::ALL), batch],
-    );
+
+    situation.is_scripted = true;
+    let mut at_ms = situation.calm_ms();
+    situation.at(at_ms, deposit("transfer"));
+
+    // At least one of two nodes is not the writer, and closes the session behind its back.
+    for (closer, is_queued) in [(0, true), (1, true), (0, false), (1, false)] {
+        let opener = deposit("record").with("key", format!("opener-{at_ms}").as_str());
+        situation.at(at_ms + 100, opener.clone());
+        situation.at(at_ms + 200, call("recover").with("on", one(HostIx(closer))));
+
+        // The batch queues behind a repeated key, so that one request carries all of it. Otherwise its first movement goes alone.
+        at_ms += 300;
+        if is_queued {
+            situation.at(at_ms, opener);
+        }
+        situation.at(at_ms, batch.clone());
+    }
 }
 
 fn fill_a_session(situation: &mut Situation) {
