@@ -168,6 +168,8 @@ pub struct Holdings {
     pub(crate) ever_departed: bool,
     /// Whether an operator paused it.
     pub paused: bool,
+    /// When an operator last resumed it.
+    pub(crate) resumed_at: Option<Instant>,
     /// Ends of streams of which it says that it lacks rows.
     pub says_missing: Vec<(Origin, Seq)>,
     /// Whether it says that its role is issuer.
@@ -284,6 +286,9 @@ impl AllRows {
         }
         holdings.ever_departed |= look.node.has_departed();
         if let Cause::Command(Command::PauseIssuance { paused }) = look.cause {
+            if holdings.paused && !paused {
+                holdings.resumed_at = Some(look.at);
+            }
             holdings.paused = *paused;
         }
         let seen = Some((look.boot, issuance.turn(), issuance.spine().version()));

@@ -46,6 +46,11 @@ impl Oracle for NoIdleTakeover {
             return Ok(());
         }
         let Some(quiet) = world.quiet_since() else { return Ok(()) };
+        // An operator's pause explains a takeover as a fault does.
+        let resumptions =
+            (0..world.hosts().len()).filter_map(|host| turn.all_rows.holdings(HostIx(host)).resumed_at);
+        let quiet = resumptions.fold(quiet, Ord::max);
+
         let history = world.history(at);
         // Who has a wrong clock may be replaced at any time.
         if history.clocks_doubted || at <= quiet.after(liveness_bound(&history, true).within) {

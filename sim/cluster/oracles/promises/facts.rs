@@ -49,6 +49,8 @@ pub(super) struct Process {
     pub(super) lease: Lease,
     pub(super) tip_rose_at: Instant,
     pub(super) sealed_at: Option<Instant>,
+    /// When it last became the issuer.
+    pub(super) promoted_at: Option<Instant>,
     /// The nodes among which it places scopes.
     pub(super) owners: HostSet,
     /// Only a whole node with netting has this.

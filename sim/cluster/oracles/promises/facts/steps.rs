@@ -267,6 +267,9 @@ impl Facts {
         if lease.tip > process.lease.tip {
             process.tip_rose_at = self.now;
         }
+        if lease.is_issuer && !process.lease.is_issuer {
+            process.promoted_at = Some(self.now);
+        }
         process.has_caught_up = has_caught_up;
         process.is_ready = is_ready;
         process.lease = lease;

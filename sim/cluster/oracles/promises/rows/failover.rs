@@ -11,7 +11,7 @@ use crate::oracles::promises::settings::{Settings, millis, seconds};
 use crate::oracles::promises::situation::{Situation, ms, offset};
 use crate::planning::planned::one;
 use crate::scenario::catalog::on;
-use crate::scenario::model::HostIx;
+use crate::scenario::model::{Action, HostIx};
 
 const FAILOVER: &str = "`silence_z` + `check_z` + `pull_z` + `probe_timeout_ms` + W + 4 L";
 
@@ -45,7 +45,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         claim: "The side of a partition without the issuer elects one. With fencing, it needs a majority.",
         source: "docs/cluster/issuance.md, What partitions do",
         needs: Needs::issuance(2..=5, Issuing::Any),
-        situation: |situation| _ = situation.when_calm(on("isolate", one(situation.issuer()))),
+        situation: |situation| strike(situation, on("isolate", one(situation.issuer()))),
         check: Check::Within(Timed { formula: FAILOVER, span: failover, due: cut_off_issuer_replaced }),
     },
     Promise {
@@ -131,13 +131,42 @@ fn replacement(facts: &Facts, holder: HostIx, candidates: HostSet) -> Option<Due
     let since = facts.issuance.began_at;
     Some(
         Due::new(since, facts.has_sealed(candidates, since))
-            .plus(grace_left.saturating_sub(facts.settings.silence())),
+            .plus(grace_left.saturating_sub(facts.settings.silence()) + fencing_delay(facts)),
     )
+}
+
+/// What fencing adds to a failover.
+fn fencing_delay(facts: &Facts) -> Duration {
+    let settings = &facts.settings;
+    if !settings.is_fenced() {
+        return Duration::ZERO;
+    }
+
+    let is_out_of_reach =
+        matches!(*facts.issuance.changes, [Change::Kill(_) | Change::Pause(_) | Change::Cut]);
+    // A replica's newest row can be a pull old, so its silence may end before the promises do.
+    let promises_end = settings.fence() + settings.pull() + settings.window();
+    let may_ask_early = promises_end > settings.silence() + settings.probe();
+
+    match (is_out_of_reach, may_ask_early) {
+        (true, false) => settings.probe(),
+        (true, true) => settings.probe() + settings.fence() * 2,
+        (false, _) => settings.fence() * 3,
+    }
+}
+
+/// Plans the fault, and leaves time for what fencing may add.
+fn strike(situation: &mut Situation, fault: Action) {
+    let at_ms = situation.when_calm(fault);
+
+    if situation.settings.is_fenced() {
+        situation.wait_until(at_ms + ms(situation.settings.fence() * 3));
+    }
 }
 
 fn lose_issuer(situation: &mut Situation) {
     let verb = situation.draw.pick(&["kill", "kill", "pause"]);
-    situation.when_calm(on(verb, one(situation.issuer())));
+    strike(situation, on(verb, one(situation.issuer())));
 }
 
 fn dead_issuer_replaced(facts: &Facts, host: HostIx, is_fenced: bool) -> Option<Due> {
@@ -164,7 +193,7 @@ fn disable_issuer(situation: &mut Situation) {
         Some(state) => on("disk", issuer).with("state", state),
         None => on("pause_issuance", issuer),
     };
-    situation.when_calm(fault);
+    strike(situation, fault);
 }
 
 fn unfit_issuer_replaced(facts: &Facts, host: HostIx) -> Option<Due> {

@@ -205,7 +205,8 @@ fn seals_each_window(facts: &Facts, host: HostIx) -> Option<Due> {
         state.changed_at.max(process.awake_since).after(facts.settings.window() + seconds(1)) < sealed_at;
     // During its boot grace, an issuer waits for the rows of each peer that appears.
     let is_past_grace = process.awake_since.after(facts.settings.grace()) <= sealed_at;
-    if !facts.is_uniform || !is_fit || !is_steady || !is_past_grace {
+    let is_same_term = process.promoted_at <= Some(sealed_at);
+    if !facts.is_uniform || !is_fit || !is_steady || !is_past_grace || !is_same_term {
         return None;
     }
 
