@@ -31,7 +31,7 @@ const SHORTER: &[(&str, &str, &str)] = &[
     ),
     ("firedrill fuzz --faults", "firedrill fuzz --seeds 0..2 --faults", "time"),
     (
-        "firedrill fuzz --profile promises --seeds 0..150",
+        "firedrill fuzz --profile promises --seeds 0..200",
         "firedrill fuzz --seeds 0..20 --profile promises",
         "time",
     ),

@@ -106,7 +106,9 @@ fn of_file(like: &Scenario, needs: &Needs, nodes: usize) -> Option<Template> {
 
     let issuance = match needs.issuance {
         Issuing::None => None,
-        wanted => Some(first.issuance.clone().filter(|issuance| fits(issuance, wanted, nodes))?),
+        wanted @ (Issuing::Unfenced | Issuing::Fenced | Issuing::Any) => {
+            Some(first.issuance.clone().filter(|issuance| fits(issuance, wanted, nodes))?)
+        }
     };
 
     let has_takeover = like.steps.iter().any(|step| step.action.is("takeover"));

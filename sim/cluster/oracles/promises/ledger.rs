@@ -16,6 +16,9 @@ use crate::scenario::model::{HostIx, StoreSpec, StoreState};
 
 /// How long a node waits for an answer of the store.
 pub(super) const PATIENCE: Duration = seconds(10);
+/// A store that is away refuses at once, so silence takes a latency. Each way is drawn up to this much, which answers one request in a
+/// million within 5 s.
+pub(super) const SILENT: Duration = seconds(3_600);
 /// How long the simulated store takes at most to come back from a crash.
 pub(super) const CRASH: Duration = millis(1_500);
 
@@ -135,12 +138,18 @@ pub(super) struct Ledger {
     pub(super) accounts: usize,
     pub(super) has_replay: bool,
     pub(super) has_resubmitted_batch: bool,
+    /// When the newest session was opened.
+    pub(super) opened_at: Instant,
 }
 
 impl Client {
     /// Whether nothing delays or fails its requests now.
     pub(super) fn is_unimpaired(&self) -> bool {
         self.spec.latency.is_zero() && matches!(self.spec.state, StoreState::Works | StoreState::Unsynced)
+    }
+
+    pub(super) fn is_silent(&self) -> bool {
+        self.spec.latency >= SILENT
     }
 
     pub(super) fn cannot_write(&self) -> bool {
@@ -221,6 +230,7 @@ impl Ledger {
             accounts: 0,
             has_replay: false,
             has_resubmitted_batch: false,
+            opened_at: Instant::ZERO,
         }
     }
 
@@ -407,7 +417,7 @@ impl Ledger {
         let is_first = client.payment.is_none()
             && client.usable_from <= client.changed_at.after(millis(100))
             && previous.is_none_or(|previous| previous.after(seconds(1)) < client.changed_at);
-        if is_first && client.cannot_write() {
+        if is_first && (client.cannot_write() || client.is_silent()) {
             client.payment =
                 payment.map(|number| Payment { number, at: now, answered_at: None, has_failed: false });
         }
@@ -459,6 +469,7 @@ impl Ledger {
                     .get(session)
                     .is_some_and(|stored| stored.phase != Phase::Settled);
                 if is_unsettled {
+                    self.opened_at = now;
                     self.sessions.insert(
                         session.clone(),
                         Session { writer, opened_at: now, newest_at: now, full_at: None, is_settled: false },

@@ -98,7 +98,7 @@ impl Monitor {
     }
 
     /// What the drill has shown. If it has failed, the invariants have not judged all that happened.
-    pub(crate) fn results(&self, has_passed: bool) -> Vec<PromiseResult> {
+    pub(crate) fn results(&self, broken_rule: Option<&str>) -> Vec<PromiseResult> {
         let mut results = Vec::new();
         for Watched { promise, is_kept, is_broken, slowest, .. } in &self.timed {
             if *is_broken {
@@ -108,7 +108,14 @@ impl Monitor {
             }
         }
 
-        if has_passed {
+        if let Some(broken_rule) = broken_rule {
+            // An invariant that judges several promises does not say which of them it found broken.
+            let is_judged_by_it = |promise: &&Promise| matches!(promise.check, Check::Invariant { rule, .. } if rule == broken_rule);
+            let mut judged = promises().filter(is_judged_by_it);
+            if let (Some(promise), None) = (judged.next(), judged.next()) {
+                results.push(PromiseResult::broken(promise.name));
+            }
+        } else {
             let has_state = |promise: &&&Promise| matches!(promise.check, Check::Invariant { evidence: Evidence::State(holds), .. } if holds(&self.facts));
             let tried = self.tried.iter().chain(self.untried.iter().filter(has_state));
             results.extend(tried.map(|promise| PromiseResult::kept(promise.name, None)));

@@ -155,7 +155,7 @@ pub(super) fn is_uniform(scenario: &Scenario) -> bool {
 
     let netting = |host: &Host| {
         let netting = host.netting.as_ref()?;
-        Some((netting.epoch_max_age_ms, netting.sweep.clone(), netting.credit.clone()))
+        Some((netting.epoch_max_age_ms, netting.sweep, netting.credit.clone()))
     };
     let is_like_first = |host: &Host| {
         host.config.timing() == first.config.timing()

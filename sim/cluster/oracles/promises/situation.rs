@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use firedrill_core::time::micros;
 
+use super::ledger::SILENT;
 use super::settings::{Platform, Settings};
 use crate::planning::draw::Draw;
 use crate::planning::planned::{self, NOWHERE, Planned, call, one, repeat};
@@ -23,7 +24,10 @@ pub(super) fn deposit(op: &str) -> Action {
 }
 
 pub(super) fn store(state: &str) -> Action {
-    action("store").with("state", state)
+    match state {
+        "silent" => action("store").with("latency", Value::Duration(SILENT)),
+        _ => action("store").with("state", state),
+    }
 }
 
 pub(super) fn offset(ms: u64, is_forward: bool) -> Value {

@@ -1,14 +1,15 @@
 //! The table of all promises.
 
 use super::row::Promise;
-use super::rows::{failover, gossip, health, issuance, netting, takeover, verification};
+use super::rows::{failover, gossip, health, issuance, netting, shutdown, takeover, verification};
 
 /// The promises under the headings of their page.
-pub(crate) const SECTIONS: [(&str, &[Promise]); 7] = [
+pub(crate) const SECTIONS: [(&str, &[Promise]); 8] = [
     ("Gossip and counters", gossip::PROMISES),
     ("Issuance", issuance::PROMISES),
     ("Failover", failover::PROMISES),
     ("Netting", netting::PROMISES),
+    ("Shutdown", shutdown::PROMISES),
     ("Take-over", takeover::PROMISES),
     ("Health", health::PROMISES),
     ("Verification of the store", verification::PROMISES),

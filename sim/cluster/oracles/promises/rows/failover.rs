@@ -13,12 +13,12 @@ use crate::planning::planned::one;
 use crate::scenario::catalog::on;
 use crate::scenario::model::{Action, HostIx};
 
-const FAILOVER: &str = "`silence_z` + `check_z` + `pull_z` + `probe_timeout_ms` + W + 4 L";
+const FAILOVER: &str = "`silence_z` + `check_z` + `pull_z` + `probe_timeout_ms` + W + 4 L + F";
 
 pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "dead_issuer_replaced",
-        claim: "Another node seals after the issuer is killed or paused.",
+        claim: "Without fencing, another node seals after the issuer is killed or paused.",
         source: BOUNDS,
         needs: Needs::issuance(2..=5, Issuing::Unfenced),
         situation: lose_issuer,

@@ -35,7 +35,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         claim: "`/health/commit` fails if the database does not answer.",
         source: READINESS,
         needs: ALONE_OR_NOT,
-        situation: |situation| _ = outage(situation, "away"),
+        situation: |situation| _ = outage(situation, "silent"),
         check: Check::Within(Timed {
             formula: "5 s",
             span: |_| seconds(5) + POLL,
@@ -68,7 +68,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         source: READINESS,
         needs: ALONE_OR_NOT,
         situation: |situation| {
-            let state = situation.draw.pick(&["away", "read_only"]);
+            let state = situation.draw.pick(&["away", "silent", "read_only"]);
             outage(situation, state);
         },
         check: Check::Always(Timed { formula: "", span: |_| seconds(9), due: outage_keeps_readiness }),
@@ -171,8 +171,9 @@ fn outage(situation: &mut Situation, state: &str) -> u64 {
 
 fn fails_probe(facts: &Facts, host: HostIx, state: StoreState) -> Option<Due> {
     let (health, client) = node(facts, host)?;
-    let is_out =
-        client.spec == StoreSpec { state, ..StoreSpec::GOOD } && client.database == Database::Original;
+    let is_silent = state == StoreState::Away && client.is_silent();
+    let is_in_state = client.spec == StoreSpec { state, ..StoreSpec::GOOD };
+    let is_out = (is_in_state || is_silent) && client.database == Database::Original;
 
     // An answer to a slow request can still arrive.
     is_out.then(|| {

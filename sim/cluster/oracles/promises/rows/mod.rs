@@ -8,5 +8,6 @@ pub(super) mod gossip;
 pub(super) mod health;
 pub(super) mod issuance;
 pub(super) mod netting;
+pub(super) mod shutdown;
 pub(super) mod takeover;
 pub(super) mod verification;

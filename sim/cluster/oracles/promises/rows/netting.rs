@@ -11,15 +11,15 @@ use crate::oracles::promises::settings::{Settings, millis, seconds};
 use crate::oracles::promises::situation::{Situation, deposit, ms, store};
 use crate::planning::planned::{call, one};
 use crate::scenario::catalog::{action, on};
-use crate::scenario::model::{Action, HostIx, StoreState, Target, Transfers, Value, Work};
+use crate::scenario::model::{Action, HostIx, Target, Transfers, Value, Work};
 
 const ANY: Needs = Needs::netting(1..=3, Paying::Any);
-const WHOLE: Needs = ANY.on(Simulates::WholeNode);
+pub(super) const WHOLE: Needs = ANY.on(Simulates::WholeNode);
 const ACCEPTING: &str = "docs/cluster/netting.md, Accepting movements";
 const CLOSING: &str = "docs/cluster/netting.md, Closing a session";
-const ORPHANS: &str = "docs/cluster/netting.md, Orphans";
+pub(super) const ORPHANS: &str = "docs/cluster/netting.md, Orphans";
 
-const fn refusal(code: &'static str) -> Check {
+pub(super) const fn refusal(code: &'static str) -> Check {
     Check::Invariant { rule: "reference_model", evidence: Evidence::Code(code) }
 }
 
@@ -43,7 +43,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         needs: ANY,
         situation: outage_at_the_end_of_a_session,
         check: Check::Within(Timed {
-            formula: "1 s + 4 R",
+            formula: "1 s + 4 R, and 10 s + V more after requests that may hang",
             span: |settings| seconds(1) + settings.trip() * 4,
             due: settlement_retried,
         }),
@@ -58,6 +58,18 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
             formula: "`settle_older_than_ms` + ⌈unsettled / `limit`⌉ × `every_ms` + 4 R",
             span: |settings| orphan_age(settings) + sweep_interval(settings) + settings.trip() * 4,
             due: orphan_swept,
+        }),
+    },
+    Promise {
+        name: "full_sweep_continues",
+        claim: "A sweep that reaches its limit is followed by the next at once.",
+        source: ORPHANS,
+        needs: Needs::netting(1..=1, Paying::Sweeps),
+        situation: leave_many_orphans,
+        check: Check::Within(Timed {
+            formula: "`settle_older_than_ms` + `every_ms` + V, and 5 R for each orphan",
+            span: |settings| orphan_age(settings) + sweep_interval(settings) + settings.verification(),
+            due: full_sweep_continues,
         }),
     },
     Promise {
@@ -79,26 +91,6 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
             span: |settings| seconds(30) + settings.trip(),
             due: issued_is_credited,
         }),
-    },
-    Promise {
-        name: "shutdown_gives_up",
-        claim: "A node that cannot settle during its shutdown gives up after 5 s without progress.",
-        source: ORPHANS,
-        needs: WHOLE,
-        situation: stop_during_an_outage,
-        check: Check::Within(Timed {
-            formula: "5 s + 500 ms",
-            span: |_| millis(5_500),
-            due: shutdown_gives_up,
-        }),
-    },
-    Promise {
-        name: "shutdown_settles",
-        claim: "A node that shuts down completes its payments and settles its sessions. New calls get `NODE.DEPARTED`.",
-        source: ORPHANS,
-        needs: WHOLE,
-        situation: stop_while_paying,
-        check: refusal("NODE.DEPARTED"),
     },
     Promise {
         name: "key_conflicts",
@@ -208,7 +200,7 @@ pub(super) fn usable_from(facts: &Facts, host: HostIx) -> Option<Instant> {
 }
 
 /// Whether every session can be settled.
-fn is_intact(facts: &Facts) -> bool {
+pub(super) fn is_intact(facts: &Facts) -> bool {
     !facts.ledger.has_tampering && facts.ledger.lost_at.is_none()
 }
 
@@ -304,10 +296,43 @@ fn orphan_swept(facts: &Facts, host: HostIx) -> Option<Due> {
     Some(Due::new(session.newest_at, session.is_settled).plus(waiting + settling))
 }
 
+fn leave_many_orphans(situation: &mut Situation) {
+    for netting in situation.hosts.iter_mut().filter_map(|host| host.netting.as_mut()) {
+        netting.sweep.limit = netting.sweep.limit.min(2);
+    }
+
+    situation.is_scripted = true;
+    let paid_ms = situation.calm_ms();
+    for scope in 0..situation.draw.between(8, 16) {
+        situation.at(paid_ms, deposit("record").with("scope", format!("s{scope}").as_str()));
+    }
+    situation.at(paid_ms + 100, on("restart", Target::ALL));
+}
+
+fn full_sweep_continues(facts: &Facts, host: HostIx) -> Option<Due> {
+    let (ledger, settings) = (&facts.ledger, &facts.settings);
+    let booted_at = facts.process(host).booted_at;
+    settings.netting.as_ref()?.sweep.settle_older_than_ms?;
+
+    // A sweep that finds only young sessions has settled nothing, and waits for its interval.
+    let are_all_orphans = ledger.opened_at < booted_at && !ledger.sessions.is_empty();
+    let is_alone = facts.hosts.len() == 1 && !ledger.clients[host.0].was_impaired;
+    let is_awake = facts.process(host).awake_since == booted_at;
+    if !are_all_orphans || !is_alone || !is_awake || !is_intact(facts) || ledger.has_clock_step {
+        return None;
+    }
+    usable_from(facts, host)?;
+
+    let old_at = booted_at.after(orphan_age(settings) + sweep_interval(settings));
+    let work = settings.trip() * 5 * u32::try_from(ledger.unsettled_max).ok()?;
+    let are_settled = ledger.sessions.values().all(|session| session.is_settled);
+    Some(Due::new(booted_at, are_settled).plus(work + ledger.settling_beyond(old_at, settings)))
+}
+
 fn pay_during_an_outage(situation: &mut Situation) {
     situation.is_scripted = true;
     let at_ms = pay(situation) + 1_200;
-    situation.at(at_ms, store("away"));
+    situation.at(at_ms, store("silent"));
 
     let op = situation.draw.pick(&["record", "transfer"]);
     let wait_ms = situation.draw.pick(&[10, 1_000, 6_000]);
@@ -316,7 +341,7 @@ fn pay_during_an_outage(situation: &mut Situation) {
 
 fn silent_store_answered(facts: &Facts, host: HostIx) -> Option<Due> {
     let client = &facts.ledger.clients[host.0];
-    let payment = client.payment.filter(|_| client.spec.state == StoreState::Away)?;
+    let payment = client.payment.filter(|_| client.is_silent())?;
     (facts.has_right_rates && facts.active().contains(host))
         .then(|| Due::new(payment.at, payment.answered_at.is_some()))
 }
@@ -333,52 +358,6 @@ fn issued_is_credited(facts: &Facts, host: HostIx) -> Option<Due> {
     // A supply that only grows can stop the reports by nothing but an overflow.
     let is_growing = facts.has_right_clocks && facts.has_all_rows && !facts.may_exhaust_currency();
     (is_growing && usable_from(facts, host)? <= credited_at).then_some(Due::new(credited_at, false))
-}
-
-fn stop_during_an_outage(situation: &mut Situation) {
-    situation.is_scripted = true;
-    let at_ms = situation.when_calm(deposit("record")) + 100;
-    let state = situation.draw.pick(&["away", "read_only"]);
-
-    situation.at(at_ms, store(state));
-    let wait_ms = situation.draw.between(1, 600);
-    situation.at(at_ms + wait_ms, on("stop", Target::ALL));
-    situation.at(at_ms + 7_500, on("restart", Target::DOWN));
-}
-
-fn shutdown_gives_up(facts: &Facts, host: HostIx) -> Option<Due> {
-    let process = facts.process(host);
-    let client = &facts.ledger.clients[host.0];
-    let stopped_at = process.stopped_at?;
-
-    let is_undisturbed =
-        !facts.is_paused(host) && process.awake_since < stopped_at && process.down_at.is_none();
-    if !is_undisturbed || !client.cannot_write() || client.usable_from > stopped_at {
-        return None;
-    }
-
-    // The node first waits for the store to confirm its hand-over. Reading a journal is progress, even on a read-only store.
-    let handover = if facts.ledger.has_any_takeover() { seconds(2) } else { Duration::ZERO };
-    let due = Due::new(stopped_at, process.goodbye_at.is_some());
-    (client.settled_step_at < stopped_at).then(|| due.plus(handover))
-}
-
-fn stop_while_paying(situation: &mut Situation) {
-    let latency = situation.draw.millis(20, 150);
-    let host = one(situation.host());
-    let at_ms = situation.calm_ms();
-    situation.at(at_ms, action("store").with("latency", latency));
-
-    let stop_ms = at_ms + 600;
-    for scope in ["s0", "s1", "s2", "s3"] {
-        let before_ms = situation.draw.between(10, 500);
-        situation.at(stop_ms - before_ms, deposit("record").with("scope", scope));
-    }
-    situation.at(stop_ms - 10, deposit("transfer").with("on", host.clone()));
-    situation.at(stop_ms, on("stop", host.clone()));
-    situation.at(stop_ms + 10, deposit("transfer").with("on", host.clone()));
-    situation.at(stop_ms + 10, call("status").with("on", host.clone()));
-    situation.at(stop_ms + 6_000, on("restart", host));
 }
 
 /// Plans steps one after another on a healthy cluster without other clients.
