@@ -91,7 +91,7 @@ pub(super) fn of(conductor: Drill<'_, '_>, label: EngineLabel, seed: u64, settle
 
     record.close_unmasked(&waivers(scenario));
 
-    let broken_rule = record.violation.as_ref().map(|violation| violation.oracle.as_ref());
+    let broken_rule = record.violation.as_ref().map(|violation| violation.oracle);
     let promises = observer.promises.map(|monitor| monitor.results(broken_rule)).unwrap_or_default();
 
     RecordedRun {
