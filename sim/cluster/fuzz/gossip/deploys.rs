@@ -1,6 +1,7 @@
 //! Stories of deploys: hosts restart in turn and fold their counts, also beside hosts that do not fold.
 
-use super::{Draw, INTERVALS_MAX, Sketch};
+use super::{INTERVALS_MAX, Sketch};
+use crate::planning::draw::Draw;
 use crate::planning::planned::one;
 use crate::scenario::Folding;
 use crate::scenario::catalog::on;

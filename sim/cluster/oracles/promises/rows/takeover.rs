@@ -285,11 +285,13 @@ fn evicted_node_removed(facts: &Facts, host: HostIx) -> Option<Due> {
     let observers = beating_since(facts, since);
     let due = removed(facts, host, observers, since)?;
 
+    // Only a node that was ready can stay so.
     let process = facts.process(host);
+    let has_to_be_ready = client.was_ready && process.is_ready && facts.settings.issuance.is_none();
+
     let health = process.health.as_ref().filter(|_| observers.contains(host));
-    let has_right_probes = health.is_none_or(|health| {
-        !health.can_commit && (health.is_ready || facts.settings.issuance.is_some() || !process.is_ready)
-    });
+    let has_right_probes =
+        health.is_none_or(|health| !health.can_commit && (health.is_ready || !has_to_be_ready));
     Some(Due { holds: due.holds && has_right_probes, ..due })
 }
 
