@@ -47,7 +47,8 @@ pub(crate) enum Turn {
 
 /// The turn of a seed, and where it is played unless the campaign rules that out.
 pub(crate) fn turn(seed: u64) -> (Turn, Venue) {
-    let (cycle, place) = (seed / CYCLE, seed % CYCLE);
+    let cycle = seed / CYCLE;
+    let place = seed % CYCLE;
     let in_turn = |profiles: &[&'static dyn Profile], number: u64| {
         profiles[usize::try_from(number % profiles.len() as u64).unwrap_or(0)]
     };

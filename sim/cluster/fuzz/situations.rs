@@ -78,7 +78,8 @@ pub(super) fn draw(promise: &Promise, seed: u64, venue: Venue, like: Option<&Sce
 }
 
 fn names(draw: &mut Draw, needs: &Needs, like: Option<&Scenario>) -> Vec<String> {
-    let (mut fewest, most) = (*needs.nodes.start(), *needs.nodes.end());
+    let mut fewest = *needs.nodes.start();
+    let most = *needs.nodes.end();
     if like.is_some_and(|like| needs.issuance != Issuing::None && is_fenced(like.hosts[0].issuance.as_ref()))
     {
         fewest = fewest.max(3).min(most);

@@ -39,7 +39,7 @@ pub(crate) struct Platform {
 pub(crate) struct Settings {
     pub(super) platform: Platform,
     pub(super) hosts: usize,
-    /// P.
+    /// The push interval, which the manual calls P.
     pub(super) push: Duration,
     /// S.
     pub(super) suspicion: Duration,

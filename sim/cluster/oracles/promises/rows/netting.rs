@@ -271,7 +271,8 @@ fn kill_writers(situation: &mut Situation) {
 }
 
 fn orphan_swept(facts: &Facts, host: HostIx) -> Option<Due> {
-    let (ledger, settings) = (&facts.ledger, &facts.settings);
+    let ledger = &facts.ledger;
+    let settings = &facts.settings;
     let sweep = &settings.netting.as_ref()?.sweep;
     let is_first = facts.running.iter().next() == Some(host);
     if !is_first || sweep.settle_older_than_ms.is_none() || !is_intact(facts) || ledger.has_clock_step {
@@ -310,7 +311,8 @@ fn leave_many_orphans(situation: &mut Situation) {
 }
 
 fn full_sweep_continues(facts: &Facts, host: HostIx) -> Option<Due> {
-    let (ledger, settings) = (&facts.ledger, &facts.settings);
+    let ledger = &facts.ledger;
+    let settings = &facts.settings;
     let booted_at = facts.process(host).booted_at;
     settings.netting.as_ref()?.sweep.settle_older_than_ms?;
 

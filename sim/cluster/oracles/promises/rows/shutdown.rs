@@ -114,7 +114,8 @@ fn stop_on_a_slow_store(situation: &mut Situation) {
 }
 
 fn slow_shutdown_settles(facts: &Facts, host: HostIx) -> Option<Due> {
-    let (process, ledger) = (facts.process(host), &facts.ledger);
+    let process = facts.process(host);
+    let ledger = &facts.ledger;
     let client = &ledger.clients[host.0];
     let stopped_at = process.stopped_at?;
 
