@@ -192,7 +192,7 @@ pub(super) struct Counts {
     pub(super) orphans_failed: u64,
     /// Sessions of this boot that are not settled yet, or that were requested and may exist.
     pub(super) unsettled: BTreeSet<SessionId>,
-    /// Postings and completions of settlements. A retry that changes nothing does not count.
+    /// Closings, postings and completions of settlements. A retry that changes nothing does not count.
     pub(super) settlement_steps: u64,
     /// Calls under way.
     calling: BTreeMap<CallId, Operation>,
@@ -200,6 +200,8 @@ pub(super) struct Counts {
     transfers: usize,
     /// Which session is being closed.
     closing: BTreeMap<AskId, SessionId>,
+    /// Those of the unsettled sessions that the store has closed.
+    closed: BTreeSet<SessionId>,
     /// Sessions that are being settled again.
     known: BTreeSet<SessionId>,
 }
@@ -301,9 +303,19 @@ impl Counts {
         }
         let EndpointInput::Answered { ask, answer } = input else { return };
         let Some(session) = self.closing.remove(ask) else { return };
-        if let Ok(Answer::Closed { phase: Phase::Settled, .. }) = answer {
+        let Ok(Answer::Closed { phase, .. }) = answer else { return };
+
+        if *phase == Phase::Settled {
             self.known.insert(session);
+        } else if self.unsettled.contains(&session) {
+            self.settlement_steps += u64::from(self.closed.insert(session));
         }
+    }
+
+    /// Returns whether the session was unsettled.
+    fn forget(&mut self, session: &SessionId) -> bool {
+        self.closed.remove(session);
+        self.unsettled.remove(session)
     }
 
     fn output(&mut self, output: &EndpointOutput) {
@@ -329,7 +341,7 @@ impl Counts {
         match event {
             NettingEvent::Opened { .. } => self.opened += 1,
             NettingEvent::Settled { session, report } => {
-                self.settlement_steps += u64::from(self.unsettled.remove(session));
+                self.settlement_steps += u64::from(self.forget(session));
                 if self.known.remove(session) {
                     return;
                 }
@@ -345,7 +357,7 @@ impl Counts {
                 self.known.remove(session);
                 *self.not_settled.entry(why.code()).or_default() += 1;
                 if let NettingError::UnknownSession(_) = why {
-                    self.unsettled.remove(session);
+                    self.forget(session);
                 }
             }
             NettingEvent::Swept(report) => {

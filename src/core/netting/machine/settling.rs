@@ -104,7 +104,11 @@ impl Netting {
             self.settling.add(session, None, Waiter::Nobody);
         }
         while self.settling.running.len() < SETTLES_MAX {
-            let free = |one: &Wanted| !self.settling.running.contains_key(&one.session);
+            // A request to close a session could overtake the one that opens it, find nothing, and leave the session open.
+            let free = |one: &Wanted| {
+                !self.settling.running.contains_key(&one.session) && !self.is_being_opened(&one.session)
+            };
+
             let Some(place) = self.settling.waiting.iter().position(free) else { return };
             let Some(Wanted { session, older_than_ms, waiters }) = self.settling.waiting.remove(place) else {
                 return;
@@ -113,6 +117,10 @@ impl Netting {
             self.settling.running.insert(session.clone(), Running { settle, older_than_ms, waiters });
             self.ask(now, Asked::Settling(session), request, out);
         }
+    }
+
+    fn is_being_opened(&self, session: &SessionId) -> bool {
+        self.asks.values().any(|(_, asked)| matches!(asked, Asked::Opening(_, opened) if opened == session))
     }
 
     pub(super) fn settle_answered(

@@ -275,6 +275,19 @@ fn an_opening_without_an_answer_is_tried_again_under_the_same_name() {
 }
 
 #[test]
+fn a_session_is_not_closed_while_its_opening_is_under_way() {
+    let mut rig = Rig::new(None);
+    rig.record("1", 1);
+    let Request::Open { session, .. } = rig.asks[0].1.clone() else { panic!("{:?}", rig.asks) };
+
+    let recovery = rig.call(Call::Recover(session.clone()));
+    assert_eq!(rig.asks.len(), 1, "the store may carry out two requests in any order");
+
+    rig.answer_all();
+    assert!(matches!(rig.reply(recovery), Ok(Reply::Settled(settled, _)) if *settled == session));
+}
+
+#[test]
 fn a_session_that_may_be_open_and_that_nobody_wants_any_more_is_settled_in_time() {
     let mut rig = Rig::new(None);
     rig.record("1", 1);
