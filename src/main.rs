@@ -10,5 +10,7 @@ fn main() -> ExitCode {
     };
     #[cfg(not(all(feature = "programs", target_os = "linux", target_arch = "x86_64")))]
     let programs = Box::new(firedrill::systems::NoPrograms);
+
+    firedrill_drills::backend::ship_scenarios(include!(concat!(env!("OUT_DIR"), "/shipped.rs")));
     firedrill::command::of_backends(&[&*programs, &firedrill_drills::backend::Cluster]).into()
 }

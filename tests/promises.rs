@@ -38,6 +38,75 @@ fn a_campaign_checks_the_promises_with_the_settings_of_a_file_and_ends_with_thei
 }
 
 #[test]
+fn a_promise_that_is_not_tried_says_what_it_needs() {
+    let drills = drills("promises-needs", SETTINGS);
+    let campaign = "fuzz @drill.toml --profile promises --engine event --wire fast --seeds 7";
+
+    let report = drills.json(campaign, 0, "promises");
+    assert_eq!(row(&report, "dead_issuer_replaced")["needs"], "[config.issuance]");
+    assert_eq!(row(&report, "shutdown_settles")["needs"], "turmoil");
+    assert_eq!(row(&report, "long_absence_heals")["needs"], Value::Null);
+
+    let partitions = drills.json(&format!("{campaign} --faults partition"), 0, "promises");
+    assert_eq!(row(&partitions, "dead_member_leaves")["needs"], "other faults");
+
+    drills.says(campaign, 0, "long_absence_heals not tried: needs more seeds");
+    drills.says(&format!("{campaign} --format github"), 0, "kept, 0 broken,");
+}
+
+#[test]
+fn a_campaign_says_which_settings_of_the_file_the_promises_did_not_get() {
+    let campaign = "fuzz @drill.toml --profile promises --engine event --wire fast --seeds 7";
+
+    let other = "net.loss = '1%'\nconfig_for.b.cluster.suspicion_timeout_ms = 9000";
+    let lossy = drills("promises-left-out", &format!("{SETTINGS}\n{other}"));
+    lossy.says(campaign, 0, "but not its loss of frames");
+    lossy.says(campaign, 0, "other hosts differ from its first");
+
+    let (_, text, _) = drills("promises-all-used", SETTINGS).output(campaign);
+    assert!(text.contains("PASS") && !text.contains("warning"), "{text}");
+}
+
+#[test]
+fn a_promise_is_broken_when_the_one_invariant_that_judges_it_fails() {
+    let drill = "time_limit = '10s'\nnodes.count = 2";
+    let drills = drills("promises-invariant", drill);
+    let campaign = "fuzz @drill.toml --profile promises --faults replay_frames --sabotage replay_check";
+
+    let report = drills.json(
+        &format!("{campaign} --engine event --seeds 0..3 --shrink-for 0s --keep @found"),
+        1,
+        "promises",
+    );
+    assert!(row(&report, "replay_refused")["broken"].as_u64().unwrap() > 0);
+    assert_eq!(row(&report, "forged_frame_refused")["broken"], 0);
+}
+
+#[test]
+fn a_setting_of_the_daemon_is_refused_with_the_step_that_replaces_it() {
+    let drills = drills(
+        "promises-option",
+        "time_limit = '5s'\nnodes.count = 2\nconfig.netting.takeover_after_ms = 5000",
+    );
+
+    let (code, _, err) = drills.output("run @drill.toml");
+    assert!(code == 2 && err.contains("`takeover = true`"), "{err}");
+}
+
+/// Seed 0 is the first scenario by name, as it is written.
+
+#[test]
+fn the_campaign_plays_the_shipped_scenarios() {
+    let drills = drills("promises-shipped", "");
+    let report = drills.json("fuzz --profile promises --seeds 0", 0, "promises");
+    let first =
+        fs::read_dir("scenarios/regressions").unwrap().map(|entry| entry.unwrap().path()).min().unwrap();
+
+    let run = drills.json(&format!("run {}", first.display()), 0, "");
+    assert_eq!(report["totals"]["events"], run["inputs"]);
+}
+
+#[test]
 fn the_tables_of_shards_add_up_to_that_of_the_campaign() {
     let drills = drills("promises-shards", SETTINGS);
     let campaign = "fuzz @drill.toml --profile promises --engine event --wire fast --seeds 0..8";
@@ -73,6 +142,8 @@ step = [{ at = '0s', takeover = true }, { at = '5s', kill = 'a' }]";
     drills.says("run @drill.toml", 0, "PASS");
     let run = drills.json("run @drill.toml --sabotage silent_nodes_removed", 1, "");
     assert_eq!(run["violation"]["fact"], "the promise silent_node_removed is not kept for a");
+    let contradiction = run["violation"]["contradiction"].as_str().unwrap();
+    assert!(contradiction.contains("the node list has a, b"), "{contradiction}");
     assert_eq!(run["violation"]["source"], "docs/cluster/netting.md, Take-over");
 }
 

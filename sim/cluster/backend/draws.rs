@@ -10,7 +10,7 @@ use firedrill::shrink::script::Scripted as _;
 use firedrill::steer::{Drills, Outline, Reached};
 use firedrill::stop::Stop;
 
-use crate::backend::{Loaded, halt};
+use crate::backend::{Loaded, halt, shipped};
 use crate::convert::convert;
 use crate::drill::{RecordedRun, RunOptions, play, waivers, words};
 use crate::fuzz::calls::keep_calls;
@@ -18,11 +18,13 @@ use crate::fuzz::chosen::Choice;
 use crate::fuzz::coverage::Coverage;
 use crate::fuzz::profile::Drill;
 use crate::fuzz::rotation::{self, Turn};
+use crate::fuzz::situations;
 use crate::fuzz::steer::{self, Plan};
 use crate::fuzz::trial::{options, tested};
 use crate::fuzz::{EngineMix, Mix, PROFILES, Venue, WireMix};
 use crate::oracles::all::subsystem_of;
 use crate::oracles::model;
+use crate::oracles::promises::row::{self, Promise};
 use crate::oracles::promises::table::promises;
 use crate::sabotage;
 use crate::scenario::catalog::verbs;
@@ -82,6 +84,12 @@ impl RandomDrills {
         self.plan.profile.name() == rotation::NAME
     }
 
+    /// Shipped scenarios have their own settings and faults.
+    fn shipped_drill(&self, seed: u64) -> Option<Drill> {
+        let is_open = self.checks_promises() && self.like.is_none() && self.choice.is_none();
+        is_open.then(|| shipped::drill(seed, self.plan.mix)).flatten()
+    }
+
     /// The drill that the profile `promises` plays with the settings of a file. None if the seed is left to the file's own cluster.
     fn rotation_drill(&self, like: &Scenario, seed: u64, venue: Venue) -> Option<Scenario> {
         if !self.checks_promises() {
@@ -99,6 +107,23 @@ impl RandomDrills {
         (is_chosen && (venue != Venue::Fast || !drill.needs_full())).then_some(drill)
     }
 
+    /// What this campaign would need in order to generate the drill of a promise.
+    fn lack(&self, promise: &Promise) -> Option<&'static str> {
+        let is_chosen =
+            |drill: &Scenario| self.choice.as_ref().is_none_or(|choice| choice.allows(&drill.steps));
+        rotation::lack(promise, self.plan.mix, self.like.as_ref(), is_chosen)
+    }
+
+    /// A promise that is kept on a better network than the file's must not pass for one that is kept on that network.
+    fn warn_of_left_out_settings(&self, seed: u64, drill: &Scenario, record: &mut Record) {
+        let Some(like) = self.like.as_ref().filter(|_| is_drill_of_promise(seed, drill)) else { return };
+
+        for setting in situations::left_out(like) {
+            let why = format!("the drills of the promises have the file's settings, but not {setting}");
+            record.basis.warn(row::RULE.name, why);
+        }
+    }
+
     /// Who draws them.
     pub(crate) fn profile(&self) -> String {
         self.like.as_ref().map_or(self.plan.profile.name(), |like| &like.name).to_owned()
@@ -110,14 +135,18 @@ fn suits_turmoil(like: &Scenario) -> bool {
     like.hosts.len() <= 8 && like.time_limit <= Duration::from_mins(10) && !like.same_millisecond
 }
 
+/// Whether the turn of a promise has got its own drill, and not a substitute.
+fn is_drill_of_promise(seed: u64, drill: &Scenario) -> bool {
+    matches!(rotation::turn(seed).0, Turn::Promise(_)) && drill.name == format!("{}-{seed}", rotation::NAME)
+}
+
 /// The promise that a failed drill was drawn for, if an invariant of that part of the node judges it.
 fn broken_promise(seed: u64, drill: &Scenario, record: &Record) -> Option<PromiseResult> {
     let Turn::Promise(promise) = rotation::turn(seed).0 else { return None };
     let rule = record.violation.as_ref()?.oracle;
 
     let is_of_its_part = rule == model::RULE.name || subsystem_of(rule) == Some(promise.needs.subsystem);
-    let is_its_drill = drill.name == format!("{}-{seed}", rotation::NAME);
-    (promise.is_left_to_invariant() && is_of_its_part && is_its_drill)
+    (promise.is_left_to_invariant() && is_of_its_part && is_drill_of_promise(seed, drill))
         .then_some(PromiseResult::broken(promise.name))
 }
 
@@ -140,7 +169,7 @@ impl Drills for RandomDrills {
         let Some(like) = &self.like else {
             return match &self.choice {
                 Some(choice) => choice.of_profile(self.plan.profile, seed, self.planned_venue(seed)),
-                None => self.plan.draw(seed),
+                None => self.shipped_drill(seed).unwrap_or_else(|| self.plan.draw(seed)),
             };
         };
 
@@ -191,6 +220,12 @@ impl Draws for RandomDrills {
     fn report(&self) -> shared::Report {
         let mut report = blank_report(&self.plan);
         report.profile = self.profile();
+
+        let is_restricted = self.like.is_some() || self.choice.is_some() || self.plan.mix != Mix::ALL;
+        if self.checks_promises() && is_restricted {
+            report.promises = table_of_promises(|promise| self.lack(promise));
+        }
+
         self.kept.begin(&mut report, self.like.as_ref().map_or(&[], |like| &like.files));
         report
     }
@@ -218,6 +253,7 @@ impl Draws for RandomDrills {
         if record.violation.is_none() && !has_effect && !(self.checks_promises() && has_kept_its_promise) {
             record.basis.miss_faults();
         }
+        self.warn_of_left_out_settings(seed, drill, &mut record);
         record.close_unmasked(&waivers(drill));
 
         let own = tested(seed, *venue, drill, &record, reach);
@@ -256,8 +292,16 @@ impl Draws for RandomDrills {
     }
 
     fn venue(&self, seed: u64) -> &'static str {
-        self.planned_venue(seed).key()
+        self.shipped_drill(seed).map_or_else(|| self.planned_venue(seed), |(_, venue)| venue).key()
     }
+}
+
+fn table_of_promises(lack: impl Fn(&Promise) -> Option<&'static str>) -> shared::Promises {
+    let mut table = shared::Promises::default();
+    for promise in promises() {
+        table.list(promise.name, promise.claim, promise.source, lack(promise));
+    }
+    table
 }
 
 /// The report of a campaign that has not begun.
@@ -266,7 +310,7 @@ pub(crate) fn blank_report(plan: &Plan) -> shared::Report {
     (report.mix, report.sabotage) = (convert(&plan.mix), plan.sabotage.map(|row| row.guard.to_owned()));
 
     if plan.profile.name() == rotation::NAME {
-        promises().for_each(|promise| report.promises.list(promise.name, promise.claim, promise.source));
+        report.promises = table_of_promises(|_| None);
     }
     report
 }

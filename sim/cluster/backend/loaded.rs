@@ -31,7 +31,7 @@ use crate::why::Failing;
 use crate::{explain, report};
 
 /// The names that a scenario may turn off.
-const ORACLES: [&str; RULES.len() + 1] = {
+pub(super) const ORACLES: [&str; RULES.len() + 1] = {
     let (mut names, mut index) = ([CHECKED.name; RULES.len() + 1], 0);
     while index < RULES.len() {
         names[index] = RULES[index].name;

@@ -12,7 +12,9 @@ mod list;
 mod loaded;
 mod netting;
 mod sabotages;
+mod shipped;
 mod story;
 
 pub use self::interface::Cluster;
 pub(crate) use self::loaded::{Loaded, halt};
+pub use self::shipped::ship_scenarios;

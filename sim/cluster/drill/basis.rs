@@ -45,7 +45,7 @@ pub(super) fn basis(scenario: &Scenario, extent: Extent) -> Basis {
         .collect();
 
     for (name, reason) in &scenario.oracles_off {
-        basis.skip(name, format!("the file turns it off: {reason}"));
+        basis.skip(name, format!("the drill turns it off: {reason}"));
     }
     basis
 }

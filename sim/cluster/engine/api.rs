@@ -106,6 +106,11 @@ pub enum Observation {
     Ready(bool),
     /// What the probes of a node with netting answer has changed.
     Health(Health),
+    /// What the probes answer between the announcement of a shutdown and its beginning, while a service drains its requests.
+    Draining {
+        is_ready: bool,
+        can_commit: bool,
+    },
     /// The store has committed a take-over heartbeat of the node.
     Heartbeat(Box<HeartbeatCommit>),
     /// A crash has taken the store back to this node list. The host does not matter.

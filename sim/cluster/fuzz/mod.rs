@@ -21,7 +21,7 @@ mod netting;
 pub(crate) mod profile;
 pub(crate) mod profiles;
 pub(crate) mod rotation;
-mod situations;
+pub(crate) mod situations;
 pub mod steer;
 pub(crate) mod trial;
 pub(crate) mod unusual;

@@ -10,7 +10,7 @@ use super::gossip::Gossip;
 use super::issuance::{Fencing, Issuance};
 use super::netting::{All, Netting, Takeover};
 use super::profile::Profile;
-use super::situations;
+use super::situations::{self, Lack};
 use super::venue::{Mix, Venue};
 use crate::oracles::promises::row::{Promise, Simulates};
 use crate::oracles::promises::table::promises;
@@ -32,6 +32,8 @@ const FAST: [&dyn Profile; 20] = [
     &Gossip, &Issuance, &Netting, &Fencing, &Gossip, &Issuance, &All, &Gossip, &Netting, &Takeover, &Gossip,
     &Issuance, &Netting, &Fencing, &Gossip, &Issuance, &Netting, &Gossip, &Fencing, &Takeover,
 ];
+/// The places among those that go to the shipped scenarios, if the campaign can play them.
+const SHIPPED: [u64; 6] = [0, 4, 5, 10, 11, 12];
 /// Those that take turns on the full wire, and on turmoil. The lengths are prime.
 const FULL: [&dyn Profile; 5] = [&Gossip, &Issuance, &Gossip, &Fencing, &Gossip];
 const TURMOIL: [&dyn Profile; 7] = [&Netting, &Gossip, &Takeover, &Issuance, &Netting, &All, &Fencing];
@@ -76,6 +78,13 @@ pub(crate) fn turn(seed: u64) -> (Turn, Venue) {
     }
 }
 
+/// How many earlier seeds are for a shipped scenario. None if this seed is not.
+pub(crate) fn shipped_number(seed: u64) -> Option<u64> {
+    let place = seed % CYCLE;
+    let within_cycle = SHIPPED.iter().position(|shipped| shipped * 2 == place)?;
+    Some(seed / CYCLE * SHIPPED.len() as u64 + within_cycle as u64)
+}
+
 const fn least_venue(promise: &Promise) -> Venue {
     match promise.needs.engine {
         Simulates::Core => Venue::Fast,
@@ -84,11 +93,41 @@ const fn least_venue(promise: &Promise) -> Venue {
     }
 }
 
-/// Whether a campaign with this mix can try a promise.
-pub(crate) fn can_try(promise: &Promise, mix: Mix) -> bool {
+/// The cheapest venue on which a campaign with this mix can try a promise.
+fn venue_for(promise: &Promise, mix: Mix) -> Option<Venue> {
     [Venue::Fast, Venue::Full, Venue::Turmoil]
         .into_iter()
-        .any(|venue| mix.reaches(venue) && venue >= least_venue(promise))
+        .find(|venue| mix.reaches(*venue) && *venue >= least_venue(promise))
+}
+
+/// Whether a campaign with this mix can try a promise.
+pub(crate) fn can_try(promise: &Promise, mix: Mix) -> bool {
+    venue_for(promise, mix).is_some()
+}
+
+/// What keeps a campaign from playing the drill of a promise, however many seeds it has. `is_chosen` says whether `--faults` allows a drill.
+pub(crate) fn lack(
+    promise: &Promise,
+    mix: Mix,
+    like: Option<&Scenario>,
+    is_chosen: impl Fn(&Scenario) -> bool,
+) -> Option<Lack> {
+    /// The drills of a promise vary in their size and their faults.
+    const SAMPLES: u64 = 12;
+
+    let Some(venue) = venue_for(promise, mix) else {
+        return Some(if least_venue(promise) == Venue::Turmoil { "turmoil" } else { "the full wire" });
+    };
+
+    let mut lack = None;
+    for seed in 0..SAMPLES {
+        match situations::draw(promise, seed, venue, like) {
+            Ok(drill) if is_chosen(&drill) => return None,
+            Ok(_) => lack = Some("other faults"),
+            Err(setting) => lack = lack.or(Some(setting)),
+        }
+    }
+    lack
 }
 
 /// The drill of the promise whose turn it is, with the settings of `like` if there is one.
@@ -97,7 +136,7 @@ pub(crate) fn promise_drill(seed: u64, venue: Venue, like: Option<&Scenario>) ->
     if venue < least_venue(promise) {
         return None;
     }
-    situations::draw(promise, seed, venue, like)
+    situations::draw(promise, seed, venue, like).ok()
 }
 
 /// Every promise of the manual, and all other profiles.

@@ -32,8 +32,16 @@ struct Template {
     netting: Option<NettingConfig>,
 }
 
-/// The drill of a promise, with the settings of `like` if there is one. None if those rule the promise out.
-pub(super) fn draw(promise: &Promise, seed: u64, venue: Venue, like: Option<&Scenario>) -> Option<Scenario> {
+/// What a campaign would need in order to try a promise, such as "fencing".
+pub(crate) type Lack = &'static str;
+
+/// The drill of a promise, with the settings of `like` if there is one.
+pub(super) fn draw(
+    promise: &Promise,
+    seed: u64,
+    venue: Venue,
+    like: Option<&Scenario>,
+) -> Result<Scenario, Lack> {
     let mut draw = Draw::new(seed, promise.name);
     let needs = &promise.needs;
     let names = names(&mut draw, needs, like);
@@ -50,6 +58,10 @@ pub(super) fn draw(promise: &Promise, seed: u64, venue: Venue, like: Option<&Sce
     let tick = (venue == Venue::Turmoil).then(|| Duration::from_millis(venue.tick_ms()));
     let mut situation =
         Situation::new(draw, hosts, template.net, Platform { has_connections: venue != Venue::Fast, tick });
+    if needs.netting == Paying::None && !situation.settings.has_prompt_network() {
+        return Err("a lower latency");
+    }
+
     if needs.netting == Paying::Takeover {
         situation.at(0, takeover());
     }
@@ -74,7 +86,10 @@ pub(super) fn draw(promise: &Promise, seed: u64, venue: Venue, like: Option<&Sce
     if !is_scripted && (has_payments || needs.netting == Paying::None) {
         drill = with_calls(drill, venue);
     }
-    settled(drill).filter(|drill| drill.time_limit <= LIMIT_MAX)
+    if drill.time_limit > LIMIT_MAX {
+        return Err("shorter timers");
+    }
+    settled(drill).ok_or("other settings")
 }
 
 fn names(draw: &mut Draw, needs: &Needs, like: Option<&Scenario>) -> Vec<String> {
@@ -97,35 +112,68 @@ fn is_fenced(issuance: Option<&IssuanceConfig>) -> bool {
     issuance.is_some_and(|issuance| issuance.fencing == Fencing::Majority)
 }
 
-fn fits(issuance: &IssuanceConfig, wanted: Issuing, nodes: usize) -> bool {
+fn check_issuance(issuance: &IssuanceConfig, wanted: Issuing, nodes: usize) -> Result<(), Lack> {
     let allows_fencing = nodes >= 3 && wanted != Issuing::Unfenced;
-    issuance.failover && if is_fenced(Some(issuance)) { allows_fencing } else { wanted != Issuing::Fenced }
+
+    match is_fenced(Some(issuance)) {
+        _ if !issuance.failover => Err("failover"),
+        true if !allows_fencing => Err("issuance without fencing"),
+        false if wanted == Issuing::Fenced => Err("fencing"),
+        true | false => Ok(()),
+    }
 }
 
-fn of_file(like: &Scenario, needs: &Needs, nodes: usize) -> Option<Template> {
+fn issuance_of_file(like: &Scenario, wanted: Issuing, nodes: usize) -> Result<IssuanceConfig, Lack> {
+    let config = like.hosts[0].issuance.clone().ok_or("[config.issuance]")?;
+    check_issuance(&config, wanted, nodes)?;
+    Ok(config)
+}
+
+fn netting_of_file(like: &Scenario, wanted: Paying) -> Result<NettingConfig, Lack> {
+    let config = like.hosts[0].netting.clone().ok_or("[config.netting]")?;
+    let has_takeover = like.steps.iter().any(|step| step.action.is("takeover"));
+
+    match wanted {
+        Paying::Sweeps if config.sweep.settle_older_than_ms.is_none() => Err("sweep.settle_older_than_ms"),
+        Paying::Takeover if !has_takeover => Err("a step with takeover = true at 0s"),
+        Paying::Credits if config.credit.is_none() => Err("an account in [config.netting.credit]"),
+        Paying::Credits => Ok(config),
+        Paying::None | Paying::Any | Paying::Sweeps | Paying::Takeover => {
+            Ok(NettingConfig { credit: None, ..config })
+        }
+    }
+}
+
+/// The settings of a file that the drills of promises do not get, because no deadline is documented for them.
+pub(crate) fn left_out(like: &Scenario) -> Vec<&'static str> {
+    let first = &like.hosts[0];
+    let netting = |host: &Host| {
+        let netting = host.netting.as_ref()?;
+        Some((netting.epoch_max_age_ms, netting.batch_max, netting.chunk_width, netting.sweep))
+    };
+    let is_like_first = |host: &Host| {
+        host.config.timing() == first.config.timing()
+            && host.issuance == first.issuance
+            && netting(host) == netting(first)
+    };
+
+    let settings = [
+        (like.net.loss_ppm > 0, "its loss of frames"),
+        (like.net.reorder_ppm > 0, "its reordering of frames"),
+        (like.net.bandwidth.is_some(), "its bandwidth"),
+        (!like.hosts.iter().all(is_like_first), "the settings in which other hosts differ from its first"),
+    ];
+    settings.into_iter().filter_map(|(is_set, setting)| is_set.then_some(setting)).collect()
+}
+
+fn of_file(like: &Scenario, needs: &Needs, nodes: usize) -> Result<Template, Lack> {
     let first = &like.hosts[0];
 
-    let issuance = match needs.issuance {
-        Issuing::None => None,
-        wanted @ (Issuing::Unfenced | Issuing::Fenced | Issuing::Any) => {
-            Some(first.issuance.clone().filter(|issuance| fits(issuance, wanted, nodes))?)
-        }
-    };
-
-    let has_takeover = like.steps.iter().any(|step| step.action.is("takeover"));
-    let has_settings = |netting: &NettingConfig| match needs.netting {
-        Paying::None | Paying::Any => true,
-        Paying::Sweeps => netting.sweep.settle_older_than_ms.is_some(),
-        Paying::Credits => netting.credit.is_some(),
-        Paying::Takeover => has_takeover,
-    };
-    let netting = match needs.netting {
-        Paying::None => None,
-        Paying::Credits => Some(first.netting.clone().filter(has_settings)?),
-        Paying::Any | Paying::Sweeps | Paying::Takeover => {
-            Some(NettingConfig { credit: None, ..first.netting.clone().filter(has_settings)? })
-        }
-    };
+    let issuance = (needs.issuance != Issuing::None)
+        .then(|| issuance_of_file(like, needs.issuance, nodes))
+        .transpose()?;
+    let netting =
+        (needs.netting != Paying::None).then(|| netting_of_file(like, needs.netting)).transpose()?;
 
     // The deadlines are for a network that delivers every frame.
     let net = LinkSpec {
@@ -134,7 +182,7 @@ fn of_file(like: &Scenario, needs: &Needs, nodes: usize) -> Option<Template> {
         ..LinkSpec::DEFAULT
     };
     let config = &first.config;
-    Some(Template {
+    Ok(Template {
         push_ms: config.push_interval_ms,
         suspicion_ms: config.suspicion_timeout_ms,
         net,
@@ -163,7 +211,7 @@ fn drawn(draw: &mut Draw, needs: &Needs, names: &[String], venue: Venue) -> Temp
 fn drawn_issuance(draw: &mut Draw, wanted: Issuing, names: &[String], venue: Venue) -> IssuanceConfig {
     let config = loop {
         let config = issuance::drawn(draw, names, HostIx(0));
-        if fits(&config, wanted, names.len()) {
+        if check_issuance(&config, wanted, names.len()).is_ok() {
             break config;
         }
     };

@@ -145,6 +145,7 @@ impl<'d, 'f> Layers<'d, 'f> {
 
 /// A problem of the production reader at its place in the scenario's files.
 fn placed(problem: firedrill_core::config::Problem, from: &[Option<usize>], host: &str) -> Problem {
+    let is_unused_option = firedrill_core::config::Options::has_key(&problem.key);
     let span = match &problem.place {
         Place::File { layer, span, .. } => {
             from.get(*layer).copied().flatten().map(|file| at(file, span.clone()))
@@ -158,10 +159,20 @@ fn placed(problem: firedrill_core::config::Problem, from: &[Option<usize>], host
         }
         None => Problem::without_place(format!("the configuration of `{host}`: {}", problem.message)),
     };
-    if let Some(help) = problem.key.rsplit('.').next().and_then(misplaced).or(problem.help) {
+    let in_drills = is_unused_option.then(|| advice_for_option(&problem.key).to_owned());
+    if let Some(help) = problem.key.rsplit('.').next().and_then(misplaced).or(in_drills).or(problem.help) {
         placed.help(help);
     }
     placed
+}
+
+/// What a scenario has instead of a setting that only the daemon reads.
+fn advice_for_option(key: &str) -> &'static str {
+    match key {
+        "netting.takeover_after_ms" => "remove it, and add a step with `at = \"0s\"` and `takeover = true`",
+        "store.state_folder" => "remove it, and add a `state_folder` step",
+        _ => "remove it: simulated nodes do not have this setting",
+    }
 }
 
 /// What a scenario need not repeat, as the text of a configuration.

@@ -28,6 +28,9 @@ struct Row {
     standing: Standing,
     /// The standing with its number of drills.
     result: String,
+    /// For a promise that was not tried, what it needs.
+    needs: Option<String>,
+
     /// These two are empty without a measurement.
     slowest: String,
     deadline: String,
@@ -51,6 +54,8 @@ impl Row {
 
         // Beside a broken promise, the times of the drills that kept it would mislead.
         let timing = row.slowest.filter(|_| standing == Standing::Kept);
+        let needs = (standing == Standing::NotTried)
+            .then(|| format!("needs {}", row.needs.as_deref().unwrap_or("more seeds")));
         let time = |us: u64| span(Duration::from_micros(us));
         Self {
             name: row.name.clone(),
@@ -58,6 +63,7 @@ impl Row {
             source: row.source.clone(),
             standing,
             result,
+            needs,
             slowest: timing.map(|timing| time(timing.took_us)).unwrap_or_default(),
             deadline: timing.map(|timing| time(timing.deadline_us)).unwrap_or_default(),
         }
@@ -82,6 +88,11 @@ impl PromiseTable {
         Some(Self { summary, rows })
     }
 
+    /// The numbers of promises that were kept, broken and not tried.
+    pub(crate) fn summary(&self) -> &str {
+        &self.summary
+    }
+
     /// Writes it for a terminal that is this wide.
     pub(crate) fn write(&self, f: &mut fmt::Formatter<'_>, cells: usize) -> fmt::Result {
         let names = self.rows.iter().map(|row| row.name.len()).max().unwrap_or_default() + 2;
@@ -90,27 +101,32 @@ impl PromiseTable {
         let head = format!("{:names$}{:results$}{:>12}{:>12}", "Promise", "drills", "slowest", "deadline");
         writeln!(f, "\n  {}", paint(STRONG, head))?;
 
-        for Row { name, standing, result, slowest, deadline, .. } in &self.rows {
+        for Row { name, standing, result, needs, slowest, deadline, .. } in &self.rows {
             let style = match standing {
                 Standing::Kept => GOOD,
                 Standing::Broken => BAD,
                 Standing::NotTried => FAINT,
             };
             let padding = results - result.len();
-            let times = format!("{:padding$}{slowest:>12}{deadline:>12}", "");
-            writeln!(f, "  {name:names$}{}{}", paint(style, result), times.trim_end())?;
+            let rest = match needs {
+                Some(needs) => paint(style, format!(": {needs}")).to_string(),
+                None => format!("{:padding$}{slowest:>12}{deadline:>12}", ""),
+            };
+            writeln!(f, "  {name:names$}{}{}", paint(style, result), rest.trim_end())?;
         }
 
         writeln!(f, "\n  {}", hanging(&format!("Promises: {}. {NOTE}", self.summary), 2, cells))
     }
 
     pub(crate) fn markdown(&self) -> String {
-        let mut text = format!(
-            "### Promises\n\n{}\n\n| promise | drills | slowest | deadline |\n|---|---|--:|--:|\n",
-            self.summary
-        );
-        for Row { claim, result, slowest, deadline, .. } in &self.rows {
-            text.push_str(&format!("| {} | {result} | {slowest} | {deadline} |\n", markdown_cell(claim)));
+        let mut text =
+            "### Promises\n\n| promise | what a caller gets | drills | slowest | deadline |\n|---|---|---|--:|--:|\n".to_owned();
+
+        for Row { name, claim, result, needs, slowest, deadline, .. } in &self.rows {
+            let [name, claim] = [name, claim].map(|text| markdown_cell(text));
+            let needs =
+                needs.as_deref().map(|needs| format!(": {}", markdown_cell(needs))).unwrap_or_default();
+            text.push_str(&format!("| {name} | {claim} | {result}{needs} | {slowest} | {deadline} |\n"));
         }
         text.push('\n');
         text

@@ -120,6 +120,12 @@ impl Options {
         server::TLS_PEER_NAME,
     ];
 
+    /// Whether a key such as `store.ledger_id` is one of these settings.
+    #[doc(hidden)]
+    pub fn has_key(path: &str) -> bool {
+        Self::KEYS.iter().any(|key| key.path() == path)
+    }
+
     pub(super) fn read(reader: &mut Reader<'_>) -> Self {
         const CONNECTIONS: Why =
             Why { least: "issuance, health checks and payments need one each", most: "" };

@@ -23,6 +23,7 @@ use super::net::HostNet;
 use super::probes::Probes;
 use super::record::{Handled, Record, What, Why};
 use super::timers::GRAIN;
+use crate::engine::api::Observation;
 use crate::engine::clocks;
 use crate::engine::event::machine::{recovered, written};
 use crate::sabotage::{Sabotage, rules_of};
@@ -88,6 +89,11 @@ async fn run_process(
 
     fabric.lock().hosts[host.0].is_stopping = true;
     node.begin_shutdown();
+
+    let is_ready = node.is_ready();
+    let can_commit = node.commit_problem().is_none();
+    fabric.lock().observe(host, Observation::Draining { is_ready, can_commit });
+
     Ok(node.shutdown().await)
 }
 

@@ -27,15 +27,20 @@ use super::profile::Profile;
 use super::{Venue, issuance};
 use crate::planning::draw::Draw;
 use crate::planning::planned::{self, NOWHERE, Planned, one};
-use crate::scenario::catalog::on;
+use crate::scenario::catalog::{action, on};
 use crate::scenario::hosts::{Seeds, list_nodes, made_up, plain};
-use crate::scenario::model::{Action, Host, HostIx, LinkSpec, Scenario, Target, Transfers, Work, Workload};
+use crate::scenario::model::{
+    Action, Host, HostIx, LinkSpec, Scenario, Target, Transfers, Value, Work, Workload,
+};
 
 /// Longest drill, in milliseconds.
 const LIMIT_MS_MAX: u64 = 90_000;
 /// Of most drills, and of one in twenty.
 const HOSTS_MAX: u64 = 4;
 const HOSTS_MAX_RARE: u64 = 8;
+
+/// The time between two payments of busy clients.
+const BUSY_MS: u64 = 20;
 
 /// Money alone.
 #[derive(Debug)]
@@ -186,7 +191,7 @@ impl Sketch {
         }
     }
 
-    /// Lets each node plan chunks of one of these widths, and busy clients write this many scopes.
+    /// Lets each node plan chunks of one of these widths, and busy clients fill the first sessions of this many scopes.
     fn settles(&mut self, widths: &[u16], scopes: u16) {
         for netting in self.hosts.iter_mut().filter_map(|host| host.netting.as_mut()) {
             netting.chunk_width = self.draw.pick(widths);
@@ -196,8 +201,12 @@ impl Sketch {
             if let Work::Transfer(spec) = &mut workload.work {
                 spec.scopes = scopes;
             }
-            workload.every = Duration::from_millis(20);
+            workload.every = Duration::from_millis(BUSY_MS);
         }
+
+        let count = Value::Count(self.epoch_ms / BUSY_MS);
+        let interval = Duration::from_millis(BUSY_MS);
+        self.plan(BUSY_MS, None, action("burst").with("count", count).with("interval", interval));
     }
 
     fn clients(&mut self) {

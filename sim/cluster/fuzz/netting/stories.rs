@@ -95,8 +95,9 @@ fn forgotten_chunk(sketch: &mut Sketch) {
 /// The same from before the session was closed, with many steps; and the store's clock jumps, so others settle it by
 /// the time the writer continues.
 fn forgotten_movements(sketch: &mut Sketch) {
-    sketch.settles(&[1], 8);
     sketch.epoch_ms = 3_000;
+    sketch.settles(&[1], 8);
+
     for netting in sketch.hosts.iter_mut().filter_map(|host| host.netting.as_mut()) {
         netting.epoch_max_age_ms = 3_000;
         netting.sweep = SweepConfig { every_ms: 1_000, limit: 100, settle_older_than_ms: Some(6_000) };

@@ -10,7 +10,7 @@ use crate::fuzz::trial::options;
 #[test]
 fn a_short_run_and_each_shard_of_one_have_every_promise_and_every_profile() {
     for (first, shards) in [(0, 1), (1_234_567, 1), (3, 2), (5, 8), (40, 16), (9, 100)] {
-        let seeds = if shards == 1 { 4 * CYCLE } else { 40 * CYCLE };
+        let seeds = if shards == 1 { 4 * CYCLE } else { 60 * CYCLE };
         let mut names = BTreeSet::new();
         for seed in (0..seeds).map(|nth| first + nth * shards) {
             names.insert(match turn(seed).0 {

@@ -38,6 +38,11 @@ fn statuses(members: &[MemberView]) -> BTreeMap<&NodeId, MemberStatus> {
     members.iter().map(|member| (&member.id, member.status)).collect()
 }
 
+fn check_stopping(is_ready: bool, can_commit: bool) -> Check {
+    same("its readiness during a shutdown", is_ready, false)?;
+    same("its ability to commit during a shutdown", can_commit, false)
+}
+
 impl Model {
     /// A node has handled an input.
     #[inline(always)]
@@ -111,6 +116,7 @@ impl Model {
         let check = match observation {
             Observation::Response(number, response) => return self.respond(world, at, *number, response),
             Observation::Ready(_) | Observation::Health(_) => Ok(()),
+            Observation::Draining { is_ready, can_commit } => check_stopping(*is_ready, *can_commit),
             Observation::Heartbeat(commit) => self.heartbeat_committed(world, at, commit),
             Observation::ListRestored(list) => {
                 self.takeover.roll_back(at, list.as_ref());
@@ -160,8 +166,7 @@ impl Model {
             if !self.has_seen_stop(at, host) {
                 return Ok(());
             }
-            same("its readiness during a shutdown", status.is_ready, false)?;
-            return same("its ability to commit during a shutdown", status.commit_problem.is_none(), false);
+            return check_stopping(status.is_ready, status.commit_problem.is_none());
         }
 
         let has_netting = world.host(host).facts.netting.is_some();

@@ -11,7 +11,7 @@ use firedrill_core::time::Instant;
 use super::episode::{Before, Change, Episode};
 use super::host_set::HostSet;
 use super::ledger::Ledger;
-use super::settings::{Platform, Settings, before, is_uniform, seconds};
+use super::settings::{Platform, Settings, before, is_uniform_but_for_rate, seconds};
 use crate::engine::api::Health;
 use crate::engine::{Fault, OwnFault};
 use crate::scenario::model::{DiskHealth, HostIx, Scenario};
@@ -27,6 +27,7 @@ pub(super) struct Lease {
     pub(super) is_issuer: bool,
     pub(super) tip: Option<Window>,
     pub(super) reports_standstill: bool,
+    pub(super) lacks_rows: bool,
 }
 
 /// One boot of a host.
@@ -42,8 +43,12 @@ pub(super) struct Process {
 
     /// It includes the node itself.
     pub(super) view: HostSet,
-    pub(super) first_peer_at: Option<Instant>,
+    /// When it last stopped being alone.
+    pub(super) met_peer_at: Option<Instant>,
     pub(super) has_caught_up: bool,
+    /// The number of counters after its latest increment, and whether it refused that increment.
+    pub(super) counter_names: usize,
+    pub(super) has_refused_counter: bool,
     /// What the core contributes to readiness.
     pub(super) is_ready: bool,
     pub(super) lease: Lease,
@@ -96,6 +101,8 @@ pub(super) struct Facts {
     stopping: HostSet,
 
     pub(super) is_uniform: bool,
+    pub(super) differs_only_in_rate: bool,
+
     /// The hosts whose cluster secret is not that of the first host.
     pub(super) strangers: HostSet,
     /// The windows that were issued before the drill.
@@ -162,9 +169,8 @@ impl Facts {
 
     /// Whether the bounds of gossip apply as the manual states them.
     pub(super) fn is_plain(&self) -> bool {
-        // A probe has to come back in time, and a slower network makes healthy nodes suspect.
-        let is_prompt = self.settings.delay * 2 <= self.settings.push
-            && (self.settings.issuance.is_none() || self.settings.delay * 4 <= self.settings.probe());
+        let is_prompt = self.settings.has_prompt_network();
+
         self.is_uniform && self.has_plain_network && self.has_right_rates && !self.has_outgrown && is_prompt
     }
 
@@ -270,6 +276,10 @@ impl Facts {
             |host: &crate::scenario::model::Host| host.wall_offset_us.unsigned_abs() <= CLOCK_ERROR_MAX_US;
         let has_other_secret = |host: &HostIx| hosts[host.0].config.secret != hosts[0].config.secret;
 
+        let rate = |host: &crate::scenario::model::Host| host.issuance.as_ref().map(|issuance| issuance.rate);
+        let has_one_rate = hosts.iter().all(|host| rate(host) == rate(&hosts[0]));
+        let is_uniform_but_for_rate = is_uniform_but_for_rate(scenario);
+
         Self {
             now: Instant::ZERO,
             silence: settings.silence(),
@@ -279,7 +289,9 @@ impl Facts {
             running: HostSet::default(),
             paused: HostSet::default(),
             stopping: HostSet::default(),
-            is_uniform: is_uniform(scenario),
+            is_uniform: is_uniform_but_for_rate && has_one_rate,
+            differs_only_in_rate: is_uniform_but_for_rate && !has_one_rate,
+
             strangers: (0..hosts.len()).map(HostIx).filter(has_other_secret).collect(),
             issued: hosts[0].issued,
             seeds: (0..hosts.len()).map(HostIx).filter(|host| hosts[host.0].from_start).collect(),

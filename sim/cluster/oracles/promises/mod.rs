@@ -13,6 +13,8 @@ mod facts;
 mod host_set;
 mod ledger;
 pub(crate) mod monitor;
+mod observed;
+
 pub(crate) mod page;
 pub(crate) mod row;
 mod rows;

@@ -14,6 +14,7 @@ use super::facts::Facts;
 use super::facts::steps::Affected;
 use super::host_set::{HOSTS_MAX, HostSet};
 use super::ledger::{STEADY, Silence};
+use super::observed;
 use super::row::{Check, Due, Evidence, Paying, Promise, RULE, Simulates, Timed};
 use super::settings::Platform;
 use super::table::promises;
@@ -274,6 +275,7 @@ impl Monitor {
             | Observation::JobPolled { .. }
             | Observation::JobWithdrawn { .. }
             | Observation::Ready(_)
+            | Observation::Draining { .. }
             | Observation::ListRestored(_) => false,
         };
 
@@ -340,7 +342,7 @@ impl Monitor {
                     Ok(wake_at) => self.wake_at = self.wake_at.min(wake_at),
                     Err(missed) => {
                         watched.is_broken = true;
-                        return Err(broken(world, promise, host, missed, self.facts.now));
+                        return Err(broken(world, &self.facts, promise, host, missed));
                     }
                 }
             }
@@ -388,22 +390,24 @@ impl Watched {
 #[cold]
 fn broken(
     world: &World,
+    facts: &Facts,
     promise: &'static Promise,
     host: HostIx,
     missed: Pending,
-    at: Instant,
 ) -> Box<Violation> {
     let name = world.name(host);
     let since = clock(missed.since);
 
-    let contradiction = if let Check::Always(_) = promise.check {
+    let demand = if let Check::Always(_) = promise.check {
         format!("its conditions have held since {since}")
     } else {
         let formula = promise.deadline().replace('`', "");
-        format!("the manual allows {} from {since}: {formula}", span(missed.deadline))
+        format!("the manual allows only {} from {since}: {formula}", span(missed.deadline))
     };
+    let observed = observed::describe(world, facts, promise.needs.subsystem, host);
+    let contradiction = format!("{demand} ({observed})");
     let fact = format!("the promise {} is not kept for {name}", promise.name);
 
     let rule = Rule { invariant: promise.claim, source: promise.source, ..RULE };
-    violation(rule, Broken { nodes: vec![name.to_owned()], fact, contradiction }, at)
+    violation(rule, Broken { nodes: vec![name.to_owned()], fact, contradiction }, facts.now)
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use firedrill_core::config::{Fencing, IssuanceConfig, NettingConfig};
+use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::issuance::window::Z;
 
 use crate::scenario::Folding;
@@ -95,6 +96,11 @@ impl Settings {
         (self.round() + self.delay) * rounds + redial
     }
 
+    /// A probe has to come back in time, and a slower network makes healthy nodes suspect.
+    pub(crate) fn has_prompt_network(&self) -> bool {
+        self.delay * 2 <= self.push && (self.issuance.is_none() || self.delay * 4 <= self.probe())
+    }
+
     pub(super) fn is_fenced(&self) -> bool {
         self.issuance.as_ref().is_some_and(|issuance| issuance.fencing == Fencing::Majority)
     }
@@ -148,8 +154,8 @@ impl Settings {
     }
 }
 
-/// Whether the hosts form one cluster with one configuration for the whole drill, and each can find all others.
-pub(super) fn is_uniform(scenario: &Scenario) -> bool {
+/// Whether the hosts form one cluster with one configuration for the whole drill, apart from `rate`, and each can find all others.
+pub(super) fn is_uniform_but_for_rate(scenario: &Scenario) -> bool {
     let hosts = &scenario.hosts;
     let first = &hosts[0];
 
@@ -157,11 +163,13 @@ pub(super) fn is_uniform(scenario: &Scenario) -> bool {
         let netting = host.netting.as_ref()?;
         Some((netting.epoch_max_age_ms, netting.sweep, netting.credit.clone()))
     };
+    let issuance =
+        |host: &Host| host.issuance.clone().map(|config| IssuanceConfig { rate: Decimal::ZERO, ..config });
     let is_like_first = |host: &Host| {
         host.config.timing() == first.config.timing()
             && host.config.secret == first.config.secret
             && host.config.cluster_name == first.config.cluster_name
-            && host.issuance == first.issuance
+            && issuance(host) == issuance(first)
             && host.restarted.is_none()
             && host.issued == first.issued
             && netting(host) == netting(first)

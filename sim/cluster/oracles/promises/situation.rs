@@ -120,6 +120,16 @@ impl Situation {
         HostIx(self.hosts.iter().position(|host| host.id == *issuer).expect("the issuer is a host"))
     }
 
+    /// Makes this host the configured issuer of all hosts.
+    pub(super) fn name_issuer(&mut self, issuer: HostIx) {
+        let id = self.hosts[issuer.0].id.clone();
+        let configs = self.hosts.iter_mut().flat_map(Host::issuances_mut);
+
+        for config in configs.chain(&mut self.settings.issuance) {
+            config.issuer = id.clone();
+        }
+    }
+
     pub(super) fn others(&self, host: HostIx) -> Vec<HostIx> {
         (0..self.hosts.len()).map(HostIx).filter(|other| *other != host).collect()
     }

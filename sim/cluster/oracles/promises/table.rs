@@ -1,11 +1,12 @@
 //! The table of all promises.
 
 use super::row::Promise;
-use super::rows::{failover, gossip, health, issuance, netting, shutdown, takeover, verification};
+use super::rows::{counters, failover, gossip, health, issuance, netting, shutdown, takeover, verification};
 
 /// The promises under the headings of their page.
-pub(crate) const SECTIONS: [(&str, &[Promise]); 8] = [
-    ("Gossip and counters", gossip::PROMISES),
+pub(crate) const SECTIONS: [(&str, &[Promise]); 9] = [
+    ("Gossip", gossip::PROMISES),
+    ("Counters", counters::PROMISES),
     ("Issuance", issuance::PROMISES),
     ("Failover", failover::PROMISES),
     ("Netting", netting::PROMISES),

@@ -58,6 +58,9 @@ pub(crate) struct PromiseRow {
     pub(crate) name: String,
     pub(crate) claim: String,
     pub(crate) source: String,
+    /// What the campaign would need in order to generate a drill for it. Other drills can still meet its conditions.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) needs: Option<String>,
     /// The numbers of drills.
     pub(crate) kept: u64,
     pub(crate) broken: u64,
@@ -70,10 +73,11 @@ pub(crate) struct PromiseRow {
 pub struct Promises(pub(crate) Vec<PromiseRow>);
 
 impl Promises {
-    /// Adds a row that no drill has tried yet. `source` is its place in the manual.
-    pub fn list(&mut self, name: &str, claim: &str, source: &str) {
+    /// Adds a row that no drill has tried yet. `source` is its place in the manual, and `needs` is what the campaign lacks for it.
+    pub fn list(&mut self, name: &str, claim: &str, source: &str, needs: Option<&str>) {
         let [name, claim, source] = [name, claim, source].map(str::to_owned);
-        self.0.push(PromiseRow { name, claim, source, kept: 0, broken: 0, slowest: None });
+        let needs = needs.map(str::to_owned);
+        self.0.push(PromiseRow { name, claim, source, needs, kept: 0, broken: 0, slowest: None });
     }
 
     pub const fn is_empty(&self) -> bool {
@@ -114,7 +118,7 @@ mod tests {
 
     fn table(results: &[PromiseResult]) -> Promises {
         let mut promises = Promises::default();
-        promises.list("failover", "another node takes over", "manual");
+        promises.list("failover", "another node takes over", "manual", None);
         results.iter().for_each(|result| promises.add(&[*result]));
         promises
     }

@@ -17,6 +17,7 @@ use crate::model::record::{Conclusion, identity};
 use crate::model::seeds::Shard;
 use crate::model::text::say::{self, Fact, count, moment};
 use crate::model::verdict::Evidence;
+use crate::output::promises::PromiseTable;
 use crate::output::results::{Case, Finding, Place, RULES, Results, Rule, Verdict, WARNING, from_root};
 use crate::output::survival::SurvivalTable;
 use crate::output::terminal::style::plural;
@@ -238,6 +239,9 @@ impl<'a> CampaignResult<'a> {
         };
         if !report.missed.is_empty() {
             text.push_str(&format!(", {} missed", plural(report.missed.len(), "goal")));
+        }
+        if let Some(table) = PromiseTable::new(&report.promises) {
+            text.push_str(&format!("; promises: {}", table.summary()));
         }
         format!("{text} ({})", say::system(&report.backend))
     }

@@ -70,10 +70,12 @@ function promiseTable() {
   if (!promises) return null;
 
   const marks = { kept: "✓ ", broken: "✗ ", not_tried: "" };
-  const row = ({ name, claim, source, standing, result, slowest, deadline }) => make("tr", {},
-    make("th", { scope: "row", title: `${name} (${source})` }, claim), make("td", { class: standing }, marks[standing] + result),
-    make("td", {}, slowest), make("td", {}, deadline));
-  const brokenFirst = [...promises.rows].sort((one, other) => (other.standing === "broken") - (one.standing === "broken"));
+    const withCode = (text) => text.split("`").map((part, index) => (index % 2 ? make("code", {}, part) : part));
+  const row = ({ name, claim, source, standing, result, needs, slowest, deadline }) => make("tr", {},
+    make("th", { scope: "row", title: source }, make("b", {}, name), " ", withCode(claim)),
+    make("td", { class: standing }, marks[standing] + result),
+    needs ? make("td", { colspan: 2 }, needs) : [make("td", {}, slowest), make("td", {}, deadline)]);
+const brokenFirst = [...promises.rows].sort((one, other) => (other.standing === "broken") - (one.standing === "broken"));
 
   return make("section", { class: "cover", id: "promises" },
     make("h2", {}, "Promises", make("small", {}, `${promises.summary}; the slowest time is the one closest to its own deadline`)),

@@ -122,10 +122,11 @@ impl Facts {
             return affected;
         }
 
-        process.view = view;
-        if view.len() > 1 {
-            process.first_peer_at.get_or_insert(self.now);
+        if view.len() > 1 && process.view.len() <= 1 {
+            process.met_peer_at = Some(self.now);
         }
+        process.view = view;
+
         self.update_agreement();
         Affected::All
     }
@@ -135,13 +136,21 @@ impl Facts {
 
         match command {
             Command::Increment { counter, .. } => {
-                let is_free = self.increment.as_ref().is_none_or(|tracer| self.is_finished(tracer));
-                let total = step.node.counter(counter);
+                let counters = &step.node.document().counters;
+                let process = &mut self.hosts[host.0].process;
+                process.counter_names = counters.len();
+                process.has_refused_counter = !counters.contains_key(counter);
+                if process.has_refused_counter || counters.len() > COUNTERS_TRACED_MAX {
+                    return Affected::Only(Subsystem::Counters);
+                }
 
                 // A counter that has saturated changes no more.
-                if !is_free || total == u64::MAX || step.node.sizes().counters > COUNTERS_TRACED_MAX {
+                let is_free = self.increment.as_ref().is_none_or(|tracer| self.is_finished(tracer));
+                let total = step.node.counter(counter);
+                if !is_free || total == u64::MAX {
                     return Affected::None;
                 }
+
                 self.increment = Some(self.tracer(host, (counter.clone(), total)));
                 return Affected::Only(Subsystem::Counters);
             }
@@ -230,6 +239,7 @@ impl Facts {
             is_issuer: issuance.role_at_last().is_issuer(),
             tip: fold.tip,
             reports_standstill: issuance.standstill().is_some(),
+            lacks_rows: issuance.missing_rows() > 0,
         }
     }
 

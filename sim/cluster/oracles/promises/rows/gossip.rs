@@ -3,7 +3,6 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use firedrill_core::id::CounterName;
 use firedrill_core::io::{CloseReason, Event};
 use firedrill_core::wire::Reject;
 
@@ -12,10 +11,9 @@ use crate::oracles::promises::facts::Facts;
 use crate::oracles::promises::row::{Check, Due, Evidence, Needs, Promise, Simulates, Timed};
 use crate::oracles::promises::settings::{Settings, millis, seconds};
 use crate::oracles::promises::situation::{Situation, ms, offset};
-use crate::oracles::subsystem::Subsystem;
 use crate::planning::planned::one;
 use crate::scenario::catalog::{action, between, on};
-use crate::scenario::model::{HostIx, Target, Value, Work};
+use crate::scenario::model::{HostIx, Target, Value};
 
 const BOUNDS: &str = "docs/cluster/gossip.md, Bounds after a heal";
 const CONNECTIONS: Needs = Needs::gossip(2..=3).on(Simulates::Connections);
@@ -43,18 +41,6 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
             formula: "3 p, or S + p",
             span: |settings| settings.round(),
             due: ready_after_start,
-        }),
-    },
-    Promise {
-        name: "increment_spreads",
-        claim: "An increment reaches every node of a small cluster with the next nudge.",
-        source: "docs/cluster/gossip.md, Counters",
-        needs: Needs { subsystem: Subsystem::Counters, ..Needs::gossip(2..=5) },
-        situation: count,
-        check: Check::Within(Timed {
-            formula: "clamp(P/4, 50 ms, P) + L",
-            span: |settings| (settings.push / 4).max(millis(50)).min(settings.push) + settings.delay,
-            due: increment_spreads,
         }),
     },
     Promise {
@@ -299,7 +285,7 @@ fn ready_after_start(facts: &Facts, host: HostIx) -> Option<Due> {
     }
 
     let due = Due::new(process.booted_at, process.has_caught_up);
-    match process.first_peer_at {
+    match process.met_peer_at {
         None => Some(due.plus(facts.settings.suspicion)),
         // A round counts only with a peer in view, and one round ends the wait of a node that is alone again.
         Some(met_at)
@@ -312,23 +298,6 @@ fn ready_after_start(facts: &Facts, host: HostIx) -> Option<Due> {
         }
         Some(_) => None,
     }
-}
-
-fn count(situation: &mut Situation) {
-    let counter = CounterName::new("sightings").expect("a word is the name of a counter");
-    let every_ms = situation.draw.between(10, ms(situation.settings.push));
-    situation.work(Work::Increment { counter, counters: 1, by: 1, on: Vec::new() }, every_ms);
-
-    let calm_ms = situation.calm_ms();
-    situation.wait_until(calm_ms);
-}
-
-fn increment_spreads(facts: &Facts, host: HostIx) -> Option<Due> {
-    let tracer = facts.increment.as_ref().filter(|tracer| tracer.origin == host)?;
-    let is_settled = facts.settled_since()? < tracer.at && facts.process(host).has_caught_up;
-
-    (is_settled && facts.running.len() > 1 && !facts.settings.is_large())
-        .then(|| Due::new(tracer.at, facts.running.minus(tracer.reached).is_empty()))
 }
 
 fn is_out_of_views(facts: &Facts, host: HostIx) -> bool {

@@ -9,12 +9,12 @@ use firedrill_core::issuance::event::IssuanceEvent;
 use crate::oracles::promises::episode::Change;
 use crate::oracles::promises::facts::Facts;
 use crate::oracles::promises::host_set::HostSet;
-use crate::oracles::promises::row::{Check, Due, Evidence, Issuing, Needs, Promise, Timed};
+use crate::oracles::promises::row::{Check, Due, Evidence, Issuing, Needs, Promise, Simulates, Timed};
 use crate::oracles::promises::settings::{Settings, before, millis, seconds};
 use crate::oracles::promises::situation::{Situation, ms, offset};
-use crate::planning::planned::one;
-use crate::scenario::catalog::{action, on};
-use crate::scenario::model::{HostIx, Target};
+use crate::planning::planned::{call, one};
+use crate::scenario::catalog::{action, between, on};
+use crate::scenario::model::{HostIx, Target, Value};
 
 pub(super) const BOUNDS: &str = "docs/cluster/issuance.md, Bounds of issuance";
 const SEAL: &str = "docs/cluster/issuance.md, Seal";
@@ -169,6 +169,29 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
             evidence: Evidence::Event(|event| {
                 matches!(event, Event::Issuance(IssuanceEvent::SettingsDiffer { .. }))
             }),
+        },
+    },
+    Promise {
+        name: "goodbyes_end_the_vote",
+        claim: "The settings of a node count no more after its goodbye, so an outvoted node seals once the others have left.",
+        source: "docs/cluster/issuance.md, Settings that differ",
+        needs: Needs::issuance(3..=4, Issuing::Unfenced),
+        situation: leave_the_outvoted_alone,
+        check: Check::Within(Timed {
+            formula: "`silence_z` + `check_z` + `pull_z` + `probe_timeout_ms` + W + 4 L",
+            span: failover,
+            due: goodbyes_end_the_vote,
+        }),
+    },
+    Promise {
+        name: "missing_rows_hold_back",
+        claim: "A node that knows of rows that it lacks is not ready and does not begin to seal, even after its boot grace.",
+        source: "docs/cluster/issuance.md, Missing rows",
+        needs: Needs::issuance(2..=3, Issuing::Unfenced).on(Simulates::WholeNode),
+        situation: lose_the_issuer_during_a_pull,
+        check: Check::Invariant {
+            rule: "reference_model",
+            evidence: Evidence::State(lacks_rows_after_grace),
         },
     },
 ];
@@ -415,14 +438,79 @@ fn step_clock_ahead(situation: &mut Situation) {
     situation.during(at_ms, 2 * silence_ms, on("clock_step", one(situation.issuer())).with("by", by));
 }
 
-/// The node with another rate is next in line when the issuer dies.
-fn differ_in_rate(situation: &mut Situation) {
-    let issuer = situation.issuer();
-    let odd = situation.others(issuer)[0];
+/// Gives one node, which is not the issuer, a rate of its own.
+fn outvote_a_node(situation: &mut Situation) -> HostIx {
+    let odd = situation.others(situation.issuer())[0];
     for config in situation.hosts[odd.0].issuances_mut() {
         config.rate = Decimal::from_units(config.rate.units() + 1);
     }
+    odd
+}
 
-    let at_ms = situation.when_calm(on("kill", one(issuer)));
+/// The node with another rate is next in line when the issuer dies.
+fn differ_in_rate(situation: &mut Situation) {
+    outvote_a_node(situation);
+
+    let at_ms = situation.when_calm(on("kill", one(situation.issuer())));
     situation.wait_until(at_ms + ms(failover(&situation.settings)));
+}
+
+fn leave_the_outvoted_alone(situation: &mut Situation) {
+    let odd = outvote_a_node(situation);
+    situation.when_calm(on("stop", Target::Hosts(situation.others(odd))));
+}
+
+fn goodbyes_end_the_vote(facts: &Facts, host: HostIx) -> Option<Due> {
+    let settings = &facts.settings;
+    let is_last = facts.running.len() == 1 && facts.active().contains(host);
+    if !facts.differs_only_in_rate || !is_last || !facts.is_eligible(host) {
+        return None;
+    }
+
+    let can_fail_over = settings.issuance.as_ref()?.failover && !settings.is_fenced();
+    let only_stops =
+        facts.issuance.changes.iter().all(|change| matches!(change, Change::Join(_) | Change::Stop(_)));
+    let is_sound = facts.has_plain_network && facts.has_right_clocks && facts.has_all_rows;
+    if !can_fail_over || !only_stops || !is_sound || facts.process(host).lease.holder.is_none() {
+        return None;
+    }
+
+    // A goodbye reaches only the nodes that its sender is connected to.
+    let newest_boot_at = facts.all().iter().map(|node| facts.process(node).booted_at).max()?;
+    let connected_at = newest_boot_at.after(settings.grace() + (settings.round() + settings.delay) * 6);
+    let has_left_later = |node: HostIx| facts.process(node).goodbye_at >= Some(connected_at);
+    if !facts.all().without(host).iter().all(has_left_later) {
+        return None;
+    }
+
+    let since = facts.issuance.changed_at;
+    Some(Due::new(since, facts.process(host).sealed_at >= Some(since)))
+}
+
+/// A new node pulls the rows of many years over a slow link, and all others die before it has them.
+fn lose_the_issuer_during_a_pull(situation: &mut Situation) {
+    let newcomer = situation.hold_back_last();
+    situation.name_issuer(HostIx(0));
+    let others = situation.others(newcomer);
+    for host in &others {
+        situation.hosts[host.0].issued = 250_000_000;
+    }
+
+    let latency = Value::Range(millis(300), millis(300));
+    let others = Target::Hosts(others);
+    situation.at(1, between("link", others.clone(), one(newcomer)).with("latency", latency.clone()));
+    situation.at(1, between("link", one(newcomer), others.clone()).with("latency", latency));
+    situation.at(1_000, on("add_node", one(newcomer)));
+
+    let killed_ms = situation.draw.between(4_500, 6_000);
+    situation.at(killed_ms, on("kill", others));
+    situation.repeat(2_000, 1_300, call("status").with("on", one(newcomer)));
+    situation.wait_until(killed_ms + ms(situation.settings.grace() + failover(&situation.settings)));
+}
+
+fn lacks_rows_after_grace(facts: &Facts) -> bool {
+    facts.running.iter().map(|host| facts.process(host)).any(|process| {
+        let is_old = facts.now.since(process.booted_at) > facts.settings.grace();
+        process.lease.lacks_rows && process.has_caught_up && is_old
+    })
 }

@@ -3,6 +3,7 @@
 //! Each row is followed by its situation and by the function that says what is due. A deadline repeats the manual's numbers, and
 //! takes none from the code that it judges.
 
+pub(super) mod counters;
 pub(super) mod failover;
 pub(super) mod gossip;
 pub(super) mod health;

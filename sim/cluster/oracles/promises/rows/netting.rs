@@ -38,7 +38,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     },
     Promise {
         name: "settlement_retried",
-        claim: "A writer retries a settlement every second, so it succeeds soon after the store is back.",
+        claim: "A writer retries a settlement every second, so it succeeds soon after it can use the store.",
         source: CLOSING,
         needs: ANY,
         situation: outage_at_the_end_of_a_session,

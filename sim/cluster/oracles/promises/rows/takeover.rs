@@ -71,7 +71,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         needs: PAIR,
         situation: fail_and_return,
         check: Check::Within(Timed {
-            formula: "T × 1, 2, 4 or 8, + 2 s",
+            formula: "T × 1, 2, 4 or 8, + 2 s, and 500 ms for each node that is added first",
             span: removal,
             due: returning_node_added,
         }),
@@ -239,8 +239,14 @@ fn returning_node_added(facts: &Facts, host: HostIx) -> Option<Due> {
     // The list may still name dead nodes, whose last reports count for a while.
     let has_only_live_nodes = facts.ledger.list.minus(facts.running).is_empty();
     let is_returning = !is_listed || client.unlisted_at > Instant::ZERO;
-    (has_only_live_nodes && is_returning)
-        .then(|| Due::new(since.max(facts.ledger.shrunk_at), is_listed).plus(doubling))
+
+    // A request to join names a version of the list, so each node that joins first costs a heartbeat.
+    let since = since.max(facts.ledger.shrunk_at);
+    let rivals =
+        facts.ledger.list.without(host).filter(|node| facts.ledger.clients[node.0].listed_at > since);
+    let queueing = rivals.iter().map(|_| millis(500)).sum::<Duration>();
+
+    (has_only_live_nodes && is_returning).then(|| Due::new(since, is_listed).plus(doubling + queueing))
 }
 
 fn isolate_a_node(situation: &mut Situation) {
