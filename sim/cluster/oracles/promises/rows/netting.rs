@@ -214,10 +214,16 @@ fn oldest_session(facts: &Facts, host: HostIx) -> Option<&Session> {
     own.min_by_key(|session| session.opened_at).filter(|_| is_intact(facts))
 }
 
+/// Whether a writer may still be waiting to retry when its session expires. A settlement can begin early, as when the scope moves.
+fn may_be_retrying(facts: &Facts, host: HostIx, session: &Session) -> Option<bool> {
+    let pause = if facts.ledger.clients[host.0].was_impaired { seconds(1) } else { Duration::ZERO };
+    Some(usable_from(facts, host)?.after(pause) > session.opened_at.after(facts.settings.epoch()))
+}
+
 fn session_settles(facts: &Facts, host: HostIx) -> Option<Due> {
     let session = oldest_session(facts, host)?;
     let expires_at = session.opened_at.after(facts.settings.epoch());
-    if usable_from(facts, host)? > expires_at {
+    if may_be_retrying(facts, host, session)? {
         return None;
     }
     Some(
@@ -241,7 +247,7 @@ fn outage_at_the_end_of_a_session(situation: &mut Situation) {
 fn settlement_retried(facts: &Facts, host: HostIx) -> Option<Due> {
     let session = oldest_session(facts, host)?;
     let usable_from = usable_from(facts, host)?;
-    if usable_from <= session.opened_at.after(facts.settings.epoch()) {
+    if !may_be_retrying(facts, host, session)? {
         return None;
     }
 
