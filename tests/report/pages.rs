@@ -98,7 +98,7 @@ fn a_broken_invariant_is_marked_with_its_two_facts() {
     browser.open("broken", &drawn("gossip/clock-back-restart.toml", &options), "");
     assert_eq!(
         text(&mut browser, ".broken h2"),
-        "the promise earlier_clock_rejoins is not kept for a, but the manual allows only 2.421272 s from 11.050000 s: within 4 (p + L) (a does not see b; c does not see b)"
+        "the promise earlier_clock_rejoins is not kept for a, but the manual allows only 2.421272 s from 11.050000 s: within 4 (p + L)"
     );
     let at = place(&mut browser, "violation", "true");
     browser.hover(at);

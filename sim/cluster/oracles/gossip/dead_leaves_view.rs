@@ -7,6 +7,7 @@
 //!
 //! If only departures ever disturbed a fast network, last words arrive, and the frame delay alone has to be enough.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use firedrill_core::time::Instant;
@@ -24,11 +25,14 @@ use crate::truth::world::{Boot, World};
 #[derive(Debug)]
 pub(crate) struct DeadLeavesView {
     due: Vec<Instant>,
+    /// By viewer, the members in its view. Those that entered it while links of a large cluster were impaired have that moment.
+    entered: Vec<BTreeMap<usize, Instant>>,
 }
 
 impl DeadLeavesView {
     pub(crate) fn new(world: &World) -> Self {
-        Self { due: vec![Instant::FAR_FUTURE; world.hosts().len()] }
+        let hosts = world.hosts().len();
+        Self { due: vec![Instant::FAR_FUTURE; hosts], entered: vec![BTreeMap::new(); hosts] }
     }
 }
 
@@ -56,19 +60,36 @@ impl Oracle for DeadLeavesView {
 }
 
 impl DeadLeavesView {
+    /// Across a partial cut, a member's last beats can take any time to reach a viewer, which then rightly waits from their arrival.
+    fn follow_view<S: Subject>(&mut self, sight: &Sight<'_, S>) {
+        if !sight.changed.view || !sight.world.is_large() {
+            return;
+        }
+
+        let is_impaired = sight.world.quiet_since().is_none();
+        let now = if is_impaired { sight.look.at } else { Instant::ZERO };
+        let before = &mut self.entered[sight.look.host.0];
+        let view = sight.told().view.iter();
+        *before = view.map(|peer| (peer.0, before.get(&peer.0).copied().unwrap_or(now))).collect();
+    }
+
     #[inline(never)]
     fn check<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let at = sight.look.at;
         if sight.look.node.has_departed() {
             return Ok(());
         }
+        self.follow_view(sight);
+
         let delay = sight.world.news_delay();
+
         let timeout =
             sight.host().true_time(sight.host().facts.timing.patience(sight.world.ids().len()).down);
         let mut due = Instant::FAR_FUTURE;
         for &peer in &sight.told().view {
             let Some((dead, graceful)) = sight.world.dead_since(peer) else { continue };
-            let from = reprieve(sight, peer).max(dead);
+            let entered = self.entered[sight.look.host.0].get(&peer.0).copied().unwrap_or(Instant::ZERO);
+            let from = reprieve(sight, peer).max(dead).max(entered);
             let told = graceful && sight.world.is_polite() && !has_just_returned(sight, dead);
             let patience = if told { delay } else { timeout.saturating_add(delay) };
             let gone_by = from.after(patience);

@@ -405,7 +405,7 @@ fn broken(
         format!("the manual allows only {} from {since}: {formula}", span(missed.deadline))
     };
     let observed = observed::describe(world, facts, promise.needs.subsystem, host);
-    let contradiction = format!("{demand} ({observed})");
+    let contradiction = format!("{demand}; observed: {observed}");
     let fact = format!("the promise {} is not kept for {name}", promise.name);
 
     let rule = Rule { invariant: promise.claim, source: promise.source, ..RULE };
