@@ -73,6 +73,7 @@ impl Log {
 
         let name = |host: &HostIx| words::host_name(scenario, *host);
         let fault = match fault {
+            ExtraFault::FailLookups(host) => format!("fail the lookups of {}", name(host)),
             ExtraFault::FailAccept(host) => format!("fail an accept of {}", name(host)),
             ExtraFault::Balance { account, is_altered: true, .. } => {
                 format!("alter the balance of {account}")

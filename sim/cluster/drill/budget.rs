@@ -1,5 +1,9 @@
 //! How many inputs a run may handle before it counts as one that never ends.
 
+use std::time::Duration;
+
+use firedrill_core::time::micros;
+
 use crate::scenario::Scenario;
 
 /// A run that needs this many times the expected inputs, or the bytes that cost as much, is cut short. Nudges, replays
@@ -8,16 +12,19 @@ const INPUTS_BEYOND_EXPECTED: u64 = 1_000;
 
 /// After so many inputs, a run of this drill counts as one that never ends.
 pub(crate) fn inputs_max(scenario: &Scenario) -> u64 {
-    expected_inputs(scenario).saturating_mul(INPUTS_BEYOND_EXPECTED)
+    expected_inputs(scenario, scenario.time_limit).saturating_mul(INPUTS_BEYOND_EXPECTED)
 }
 
-/// Inputs that the pushes of a drill alone make, roughly: one wake and one frame a peer in each push interval.
-pub(crate) fn expected_inputs(scenario: &Scenario) -> u64 {
+/// The approximate number of inputs in `span`: a wake-up and a frame for each peer in each push interval, and the movements of batches.
+pub(crate) fn expected_inputs(scenario: &Scenario, span: Duration) -> u64 {
     let hosts = scenario.hosts.len() as u64;
     let rounds = |host: &crate::scenario::model::Host| {
         let push_us = host.config.push_interval_ms.saturating_mul(1_000).max(1);
-        u64::try_from(scenario.time_limit.as_micros()).unwrap_or(u64::MAX) / push_us
+        micros(span) / push_us
     };
     let rounds: u64 = scenario.hosts.iter().map(rounds).sum();
-    (rounds * hosts).max(100)
+
+    let calls = scenario.steps.iter().map(|step| &step.action).filter(|action| action.is("call"));
+    let movements: u64 = calls.filter_map(|call| call.args.count("count")).sum();
+    (rounds * hosts + movements).max(100)
 }

@@ -297,17 +297,26 @@ impl<'s> Observer<'s> {
     pub(super) fn sweep(&mut self, engine: &dyn Engine) {
         let swept =
             self.oracles.at_end(&self.world, engine.now(), &|host, look| engine.with_node(host, look));
+        let is_serving =
+            !self.calls.model.as_ref().is_some_and(|model| model.may_await_operator(engine.now()));
+
         let mut closed = swept;
         engine.with_store(&mut |store| {
             if closed.is_ok() {
-                closed = self.oracles.close_books(&self.world, engine.now(), store);
+                closed = match self.oracles.close_books(&self.world, engine.now(), store) {
+                    Err(violation) if violation.liveness && !is_serving => Ok(()),
+                    verdict => verdict,
+                };
             }
         });
+
         if let Err(violation) = closed {
             self.violated(*violation);
         }
         self.judge(|model, world| model.calls_ended(world, engine.now()));
-        self.judge(|model, world| model.list_converged(world, engine.now()));
+        if is_serving {
+            self.judge(|model, world| model.list_converged(world, engine.now()));
+        }
         self.monitor(|monitor, world| monitor.advance(world, engine.now()));
     }
 

@@ -29,6 +29,7 @@ impl Cluster<'_, '_> {
             "accept_loss" => self.accept_loss(hosts),
             "call" => self.call_step(args),
             "fail_accept" => self.inject(hosts.iter().copied().map(ExtraFault::FailAccept)),
+            "fail_lookups" => self.inject(hosts.iter().copied().map(ExtraFault::FailLookups)),
             "foreign_frames" => self.inject(hosts.iter().copied().map(ExtraFault::ForeignFrames)),
             "state_folder" => {
                 self.standing.begin(token, Effect::StateFolder(hosts.to_vec()));

@@ -261,6 +261,9 @@ pub enum StoreFault {
 pub enum ExtraFault {
     /// The listener of this host fails to accept.
     FailAccept(HostIx),
+    /// The running process of this host can look up no more names.
+    FailLookups(HostIx),
+
     /// The checksum of a balance becomes wrong, or right again.
     Balance { account: Account, currency: Currency, is_altered: bool },
     /// The ledger is copied to [`Database::Backup`].

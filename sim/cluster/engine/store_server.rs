@@ -287,6 +287,12 @@ impl StoreServer {
         Some(Arc::make_mut(&mut self.ledger))
     }
 
+    /// The fault that delays the requests of this host.
+    pub(in crate::engine) fn slowed_by(&self, host: HostIx) -> Option<FaultId> {
+        let Way { spec, fault } = self.ways[host.0];
+        fault.filter(|_| !spec.latency.is_zero())
+    }
+
     /// The node list and the heartbeats of take-over.
     pub(in crate::engine) const fn roster(&self) -> &Roster {
         &self.roster

@@ -55,7 +55,7 @@ pub(super) fn with_calls(mut drill: Scenario, venue: Venue) -> Scenario {
     drill
 }
 
-/// Adds random calls, and in some drills commands of an operator, host names, a failing listener, foreign frames or unusual values.
+/// Adds random calls, and in some drills commands of an operator, host names, a failing listener or name server, foreign frames or unusual values.
 pub(super) fn with_surroundings(drill: Scenario, venue: Venue) -> Scenario {
     let mut drill = with_calls(drill, venue);
     let mut draw = Draw::new(drill.seed, "surroundings");
@@ -91,6 +91,17 @@ pub(super) fn with_surroundings(drill: Scenario, venue: Venue) -> Scenario {
 
     unusual::vary(&mut drill);
     drill.seeds_by_name |= draw.one_in(if venue == Venue::Turmoil { 3 } else { 8 });
+
+    // While every node keeps its address, the addresses from the first lookup are enough.
+    let has_move = drill.steps.iter().any(|step| step.action.args.0.contains_key("addr"));
+    if venue == Venue::Turmoil && drill.seeds_by_name && !has_move && draw.one_in(2) {
+        let at_ms = draw.between(1, limit_ms / 2);
+        let failure = Planned { at_ms, lasts_ms: None, action: on("fail_lookups", Target::ALL) };
+        for step in planned::steps(limit_ms, vec![failure]) {
+            insert(&mut drill, step);
+        }
+    }
+
     drill
 }
 

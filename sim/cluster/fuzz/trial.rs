@@ -1,5 +1,7 @@
 //! Plays the drill of one seed.
 
+use std::time::Duration;
+
 use firedrill::campaign as shared;
 use firedrill::record::Record;
 
@@ -69,13 +71,16 @@ pub(crate) fn try_drill(
 }
 
 pub(crate) fn tested(seed: u64, venue: Venue, scenario: &Scenario, record: &Record, reach: Reach) -> Tested {
+    // The recovery of a short drill can take many times as long as the drill, and its events count too.
+    let span = scenario.time_limit.max(Duration::from_micros(record.end.as_micros()));
+
     Tested {
         seed,
         venue,
         failure: record.failure(),
         events: record.stats.events,
         simulated_us: record.end.as_micros(),
-        expected: expected_inputs(scenario),
+        expected: expected_inputs(scenario, span),
         reach,
     }
 }

@@ -154,7 +154,9 @@ impl Oracles {
         store: &LedgerState,
     ) -> Result<(), Box<Violation>> {
         let Some(audit) = &mut self.audit else { return Ok(()) };
-        audit.at_end(world, store).map_err(|(rule, broken)| violation(rule, *broken, at))
+        let closed = audit.at_end(world, store);
+        let credited = closed.and_then(|()| audit.credited(world, self.tracker.all_rows(), at, store));
+        credited.map_err(|(rule, broken)| violation(rule, *broken, at))
     }
 
     /// Informs every oracle that a host went down.

@@ -85,9 +85,41 @@ pub fn store_of(sabotage: Option<&'static Sabotage>) -> Store {
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
+    use std::path::Path;
+
+    use firedrill_core::netting::store::{Answer, Request};
 
     use super::*;
+    use crate::drill::{self, RunOptions};
     use crate::oracles::RULES;
+    use crate::scenario::engines::EngineKind;
+    use crate::scenario::{LoadOptions, Scenario};
+
+    #[test]
+    fn a_ledger_that_is_never_credited_fails_the_drill() {
+        static DROPS_CREDITS: Sabotage = Sabotage {
+            store: Store {
+                handle: |ledger, now, request| {
+                    let is_credit = matches!(request, Request::Credit { .. });
+                    if is_credit { Answer::Credited { minor: 0 } } else { ledger.handle(now, request) }
+                },
+                ..Store::CONTRACT
+            },
+            ..Sabotage::of("all")
+        };
+        let text = "name = 'credits'\ntime_limit = '150s'\nnodes.names = ['a']\nconfig.issuance.issuer = 'a'\n\
+                    config.netting.credit = { account = 'wallet:0', currency = 'EUR' }";
+        let options = LoadOptions::for_engine(EngineKind::Event);
+        let scenario =
+            Scenario::parse(text, Path::new("credits.toml"), &|_| unreachable!(), options).unwrap();
+
+        let broken_rule = |sabotage| {
+            let outcome = drill::run(&scenario, &RunOptions { sabotage, ..RunOptions::default() }).unwrap();
+            outcome.violation.map(|violation| violation.oracle)
+        };
+        assert_eq!(broken_rule(None), None);
+        assert_eq!(broken_rule(Some(&DROPS_CREDITS)), Some("sessions_settle"));
+    }
 
     #[test]
     fn every_entry_has_a_name_of_its_own_names_oracles_that_exist_and_a_drill_or_says_why_it_names_none() {

@@ -292,7 +292,10 @@ impl<M: ClusterMachine> Engine for EventEngine<M> {
             ExtraFault::Eviction { node, is_evicted } => {
                 self.sim.service_mut().is_some_and(|server| server.set_evicted(node, *is_evicted).is_ok())
             }
-            ExtraFault::Backup | ExtraFault::Redirect(..) | ExtraFault::StateFolder { .. } => false,
+            ExtraFault::Backup
+            | ExtraFault::FailLookups(_)
+            | ExtraFault::Redirect(..)
+            | ExtraFault::StateFolder { .. } => false,
         }
     }
 

@@ -23,7 +23,7 @@ use firedrill_sim_node::ledger::Connection;
 use firedrill_world::{HostIx, Instant, Service as _};
 
 use super::database_state::{Databases, Late, SlotName, StateFolder, WrongDatabase};
-use super::fabric::{Fabric, State};
+use super::fabric::{Fabric, Lookups, State};
 use super::record::{Record, What};
 use crate::engine::store_server::{HeartbeatArrival, StoreServer, Ticket};
 use crate::engine::{Database, ExtraFault};
@@ -70,6 +70,13 @@ impl State {
     pub(super) fn inject(&mut self, fault: &ExtraFault) -> bool {
         match fault {
             ExtraFault::FailAccept(host) => self.hosts[host.0].fails_accept = true,
+            ExtraFault::FailLookups(host) => {
+                let place = &mut self.hosts[host.0];
+                if !place.up || place.lookups != Lookups::Answered {
+                    return false;
+                }
+                place.lookups = Lookups::Failing;
+            }
             ExtraFault::Balance { account, currency, is_altered } => {
                 return self.server().alter(account, currency, *is_altered);
             }
@@ -295,6 +302,11 @@ impl Route {
     }
 
     async fn query<T>(self, is_write: bool, query: impl FnOnce(Tables<'_>) -> T) -> Result<T, StoreError> {
+        let slowed_by = self.fabric.lock().server().slowed_by(self.host);
+        if let Some(fault) = slowed_by {
+            self.fabric.lock().faults.mark(fault);
+        }
+
         let round_trip = async {
             let sent_at = self.fabric.lock().now();
             self.travel(sent_at).await;

@@ -48,6 +48,14 @@ pub(super) enum Parcel {
     Signal(oneshot::Sender<Instant>),
 }
 
+/// What has become of the name lookups of a process.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Lookups {
+    None,
+    Answered,
+    Failing,
+}
+
 /// One host as everybody sees it.
 pub(super) struct Place {
     /// Its configuration, with its present address.
@@ -80,6 +88,8 @@ pub(super) struct Place {
     pub(super) database: Database,
     /// Whether its next accept has to fail.
     pub(super) fails_accept: bool,
+    pub(super) lookups: Lookups,
+
     /// In this boot, received frames that are signed with this secret are [translated](crate::engine::dialect).
     pub(super) foreign_secret: Option<Secret>,
     pub(super) state_folder: Option<StateFolder>,
@@ -189,6 +199,8 @@ impl Fabric {
                 is_stopping: false,
                 database: Database::Original,
                 fails_accept: false,
+                lookups: Lookups::None,
+
                 foreign_secret: None,
                 state_folder: None,
                 stop: Arc::new(Notify::new()),
@@ -375,6 +387,8 @@ impl State {
         place.up = true;
         place.finished = false;
         place.foreign_secret = None;
+        place.lookups = Lookups::None;
+
         place.stop = Arc::new(Notify::new());
         place.connects = Arc::new(Semaphore::new(CONNECTS_MAX));
         place.clock.boot(now);

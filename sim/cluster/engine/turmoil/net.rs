@@ -18,7 +18,7 @@ use firedrill_world::{Duration, Hop, HostIx};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, ReadBuf};
 use turmoil::net::{TcpListener, TcpStream};
 
-use super::fabric::{Fabric, State, host_of, ip_of, number};
+use super::fabric::{Fabric, Lookups, State, host_of, ip_of, number};
 use super::pipe::Outbound;
 use super::quirks::Quirks;
 use crate::engine::dialect;
@@ -78,7 +78,13 @@ impl Net for HostNet {
     }
 
     async fn look_up(&self, name: &str) -> io::Result<Vec<SocketAddr>> {
-        let state = self.fabric.lock();
+        let mut state = self.fabric.lock();
+        let lookups = &mut state.hosts[self.host.0].lookups;
+        if *lookups == Lookups::Failing {
+            return Err(io::Error::other("the name server is down"));
+        }
+        *lookups = Lookups::Answered;
+
         let host = state.names.get(name).ok_or(io::ErrorKind::NotFound)?;
         let config = &state.hosts[host.0].config.cluster;
 

@@ -125,7 +125,9 @@ impl Choice {
         // The stories of a profile reach states that random faults rarely do, so those that fit are kept.
         let mut own = profile.draw(seed, venue);
         // These faults are added to any story, and cannot be chosen.
-        own.steps.retain(|step| !step.action.is("fail_accept") && !step.action.is("foreign_frames"));
+        own.steps.retain(|step| {
+            !["fail_accept", "fail_lookups", "foreign_frames"].contains(&step.action.verb.name)
+        });
         if self.fits(&own) {
             return (own, venue);
         }

@@ -59,8 +59,9 @@ fn drills_keep_to_targets_and_intensity_and_variations_that_do_not_are_refused()
 fn long_split(drill: &Scenario) -> Option<(usize, usize)> {
     let config = drill.hosts[0].issuance.as_ref()?;
     let hosts = drill.hosts.len();
-    // Foreign frames say the same at the same time.
-    let disturbs = |step: &&Step| is_fault(step.action.verb.name) && !step.action.is("foreign_frames");
+    // Foreign frames say the same at the same time, and a node keeps the addresses that it has looked up.
+    let is_harmless = |step: &Step| step.action.is("foreign_frames") || step.action.is("fail_lookups");
+    let disturbs = |step: &&Step| is_fault(step.action.verb.name) && !is_harmless(step);
     let mut faults = drill.steps.iter().filter(disturbs);
     let split = faults.next()?;
     if !split.action.is("partition") || !config.failover || ![0, hosts].contains(&config.eligible.len()) {

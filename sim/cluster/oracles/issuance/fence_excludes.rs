@@ -88,7 +88,6 @@ impl Oracle for FenceExcludes {
         {
             return Ok(());
         }
-        let until = turn.issuance.could_seal_until();
         let sealing = turn.events().find_map(|event| {
             if let IssuanceEvent::Sealing { window, epoch, .. } = event {
                 Some((window, *epoch))
@@ -103,6 +102,13 @@ impl Oracle for FenceExcludes {
                 format!("{} has sealed one at epoch {epoch}, a later one, before", sight.world.name(other)),
             ));
         }
+
+        // One read can bring two replies of an elector. If the second promises this node a later epoch, the majority of the first one
+        // ends within the step that has used it.
+        let from_seal = turn.events().skip_while(|event| !matches!(event, IssuanceEvent::Sealing { .. }));
+        let is_lost_after_seal = from_seal.skip(1).any(|event| matches!(event, IssuanceEvent::FenceLost {}));
+        let until = turn.issuance.could_seal_until().or(is_lost_after_seal.then_some(sight.look.now.instant));
+
         if let Some((window, _)) = sealing.filter(|_| until.is_none()) {
             return Err(Broken::new(
                 vec![sight.name()],

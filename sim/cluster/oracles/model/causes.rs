@@ -70,6 +70,9 @@ pub(super) struct HostCauses {
     pub(super) must_refuse: Period,
     pub(super) booted_at: Option<Instant>,
     pub(super) stopped_at: Option<Instant>,
+    is_running: bool,
+    /// Whether the running boot has used a store, and so can tell a failover from a copy.
+    has_served: bool,
 }
 
 impl HostCauses {
@@ -88,6 +91,9 @@ impl HostCauses {
 
     pub(super) fn boot(&mut self, at: Instant) {
         self.booted_at = Some(at);
+        self.is_running = true;
+        self.has_served = false;
+
         self.booted_on_empty = self.database == Database::Empty;
         self.wrong_store.set(at, !self.database.is_current());
     }
@@ -108,6 +114,11 @@ pub(super) struct Causes {
     pub(super) hosts: Vec<HostCauses>,
     pub(super) crashed_at: Option<Instant>,
     pub(super) rolled_back_at: Option<Instant>,
+    /// A crash has undone transactions, and no node has used the store since.
+    is_failing_over: bool,
+    /// No node that served before such a crash is left, so the others cannot tell the new primary from an outdated copy.
+    pub(super) unwitnessed_failover: Period,
+
     /// Some node uses another database that can hold money, so all nodes may have to stop.
     disputed: Period,
     /// The original, and the databases that have taken payments since, each with the time of its first.
@@ -170,6 +181,8 @@ impl Causes {
     /// A crash has undone transactions, among them the transfers for which `is_lost` holds.
     pub(super) fn roll_back(&mut self, at: Instant, is_lost: impl Fn(&Key) -> bool) {
         self.rolled_back_at = Some(at);
+        self.is_failing_over = true;
+        self.look_for_witness(at);
 
         let is_accepted = self.hosts.iter().any(|causes| causes.has_state_folder && !causes.refuses_losses);
         for causes in self.hosts.iter_mut().filter(|causes| causes.refuses_losses) {
@@ -180,6 +193,28 @@ impl Causes {
                 causes.must_refuse.set(at, true);
             }
         }
+    }
+
+    /// A node has used the store. Its peers join it there.
+    pub(super) fn served(&mut self, at: Instant, host: HostIx) {
+        self.hosts[host.0].has_served = true;
+        self.is_failing_over = false;
+        self.unwitnessed_failover.set(at, false);
+    }
+
+    pub(super) fn go_down(&mut self, at: Instant, host: HostIx) {
+        self.hosts[host.0].go_down(at);
+        self.hosts[host.0].is_running = false;
+        self.look_for_witness(at);
+    }
+
+    /// Only a node that was running beside a witness can have heard its claim, so a cluster that stops entirely starts without doubts.
+    fn look_for_witness(&mut self, at: Instant) {
+        let running = || self.hosts.iter().filter(|host| host.is_running);
+        let may_have_heard = self.hosts.len() > 1 && running().next().is_some();
+        let has_witness = running().any(|host| host.has_served);
+
+        self.unwitnessed_failover.set(at, self.is_failing_over && may_have_heard && !has_witness);
     }
 
     /// A node has confirmed a payment that was called at `called_at`. The error says why it had to refuse.
@@ -225,7 +260,7 @@ impl Causes {
     ) -> bool {
         let own = &self.hosts[host.0];
         let margin = margin + world.host(host).true_time(AFTERMATH);
-        if [own.impaired, own.paused, own.wrong_store, own.may_refuse]
+        if [own.impaired, own.paused, own.wrong_store, own.may_refuse, self.unwitnessed_failover]
             .iter()
             .any(|period| period.overlaps(from, margin))
         {

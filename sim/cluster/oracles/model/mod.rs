@@ -216,7 +216,7 @@ impl Model {
 
     pub(crate) fn extra_fault(&mut self, world: &World, at: Instant, fault: &ExtraFault) {
         match fault {
-            ExtraFault::FailAccept(_) | ExtraFault::Backup => {}
+            ExtraFault::FailAccept(_) | ExtraFault::FailLookups(_) | ExtraFault::Backup => {}
             ExtraFault::Takeover => self.enable_takeover(at),
             ExtraFault::Eviction { node, is_evicted } => self.takeover.set_evicted(at, node, *is_evicted),
             ExtraFault::ForeignFrames(host) => self.causes.hosts[host.0].hears_foreign_frames = true,
@@ -243,6 +243,11 @@ impl Model {
     /// The database that has taken the latest payment.
     pub(crate) fn latest_database(&self) -> Database {
         self.causes.written.last().expect("the list begins with the original").0
+    }
+
+    /// Whether the nodes may refuse the store until an operator decides, as `docs/cluster/recovery.md` describes under Limits.
+    pub(crate) fn may_await_operator(&self, at: Instant) -> bool {
+        self.has_whole_nodes && self.causes.unwitnessed_failover.overlaps(at, Duration::ZERO)
     }
 
     pub(crate) fn went_back(&mut self, loss: &Loss<'_>) {
@@ -286,7 +291,7 @@ impl Model {
         self.calls.retain(|_, in_flight| in_flight.call.host != host);
         self.index.retain(|(indexed, _), _| *indexed != host);
         self.boots[host.0].reports = Reports::default();
-        self.causes.hosts[host.0].go_down(at);
+        self.causes.go_down(at, host);
         judgement
     }
 
@@ -379,6 +384,9 @@ impl Model {
     pub(crate) fn committed(&mut self, world: &World, caller: Option<HostIx>, transaction: &Transaction<'_>) {
         let request = transaction.request;
         self.books.now_ms = transaction.wall.unix_ms();
+        if let Some(host) = transaction.host {
+            self.causes.served(transaction.at, host);
+        }
 
         if let Request::Accept { session, movements } = request {
             self.record(caller, session, movements);

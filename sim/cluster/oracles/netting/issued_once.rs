@@ -9,13 +9,14 @@ use firedrill_core::issuance::window::{Window, Z};
 use firedrill_core::netting::machine::{ANSWER_PATIENCE, CREDIT_PAUSE};
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::netting::store::{Answer, Request};
-use firedrill_core::time::Instant;
+use firedrill_core::time::{Instant, micros};
 
 use super::MoneyTracker;
 use super::auditor::{Auditor, Verdict, asker};
 use super::tracker::credited;
 use crate::engine::{Transaction, true_window};
 use crate::oracles::rule::Rule;
+use crate::scenario::model::HostIx;
 use crate::truth::all_rows::AllRows;
 use crate::truth::broken::Broken;
 use crate::truth::recount::{Recount, up_to};
@@ -67,7 +68,17 @@ pub(super) fn is_complete(world: &World, rows: &AllRows, at: Instant, store: &Le
         CREDIT_PAUSE * 2 + ANSWER_PATIENCE + (issuance.silence_z.duration() + issuance.pull_z.duration()) * 2;
     let last = Z::within(late).0 / issuance.width;
     let now = true_window(issuance, at);
-    let (least, is_sure) = supply(rows, Window(now.0.saturating_sub(last)), credit);
+    let mut old = Window(now.0.saturating_sub(last));
+
+    // If the clocks of all nodes are behind, their newest rows have old windows.
+    let then = Instant::from_micros(at.as_micros().saturating_sub(micros(late)));
+    let tips = (0..world.hosts().len()).filter_map(|host| rows.holdings(HostIx(host)).tip_at(then));
+    if let Some(tip) = tips.max().filter(|_| then > Instant::ZERO) {
+        old = old.min(tip);
+    }
+
+    let (least, is_sure) = supply(rows, old, credit);
+
     let credited = credited(store, &credit.currency);
     if !is_sure || credited >= least {
         return Ok(());

@@ -105,6 +105,14 @@ macro_rules! auditors {
                 Ok(())
             }
 
+                        /// Whether what was issued has been credited by the end.
+            pub(super) fn credited(&self, world: &World, rows: &AllRows, at: Instant, store: &LedgerState) -> Result<(), (Rule, Box<Broken>)> {
+                if self.sessions_settle.is_none() {
+                    return Ok(());
+                }
+                issued_once::is_complete(world, rows, at, store).map_err(|broken| (sessions_settle::SessionsSettle::RULE, broken))
+            }
+
             /// Takes in what was ever issued, by these rows.
             pub(super) fn issued(&mut self, world: &World, rows: &AllRows) {
                 self.tracker.set_issued(issued_once::issued(world, rows));

@@ -19,7 +19,8 @@ pub(super) struct SessionsSettle;
 impl Auditor for SessionsSettle {
     const RULE: Rule = Rule {
         name: "sessions_settle",
-        invariant: "every session is eventually settled, by its writer or by a sweep, unless its journal was altered",
+        invariant: "every session is eventually settled, by its writer or by a sweep, unless its journal was altered; and \
+                    issued currency is eventually credited",
         why: "Movements reach the ledger only when their session is settled, and only then are reservations released.",
         source: "docs/cluster/netting.md, Orphans",
         liveness: true,

@@ -340,7 +340,7 @@ impl Ledger {
     /// `evicted` is the host that an eviction names.
     pub(super) fn extra_fault(&mut self, now: Instant, fault: &ExtraFault, evicted: Option<HostIx>) {
         match fault {
-            ExtraFault::FailAccept(_) | ExtraFault::ForeignFrames(_) => {}
+            ExtraFault::FailAccept(_) | ExtraFault::FailLookups(_) | ExtraFault::ForeignFrames(_) => {}
             ExtraFault::Backup => {
                 self.backup_at = Some(now);
                 self.clients.iter_mut().for_each(|client| client.transferred_after_backup_at = None);
@@ -439,11 +439,13 @@ impl Ledger {
         true
     }
 
-    /// Returns whether a promise may depend on it before its deadline.
+    /// Returns whether a promise may depend on it before its deadline. Only the hosts that are `awake` get the answer at once.
+
     pub(super) fn transacted(
         &mut self,
         transaction: &Transaction<'_>,
-        running: HostSet,
+        awake: HostSet,
+
         settings: &Settings,
     ) -> bool {
         let now = transaction.at;
@@ -462,7 +464,7 @@ impl Ledger {
             (Request::Open { session, .. }, Answer::Opened { .. }) => {
                 let is_prompt =
                     client.is_unimpaired() && client.hangs_until <= now && !self.has_late_requests;
-                let writer = (is_prompt && running.contains(host)).then_some(host);
+                let writer = (is_prompt && awake.contains(host)).then_some(host);
                 let is_unsettled = transaction
                     .store
                     .sessions

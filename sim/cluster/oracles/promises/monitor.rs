@@ -192,7 +192,8 @@ impl Monitor {
         self.advance(world, transaction.at)?;
 
         let facts = &mut self.facts;
-        if !facts.ledger.transacted(transaction, facts.running, &facts.settings) {
+        let awake = facts.running.filter(|host| !facts.is_paused(host));
+        if !facts.ledger.transacted(transaction, awake, &facts.settings) {
             return Ok(());
         }
 

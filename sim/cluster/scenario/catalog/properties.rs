@@ -119,6 +119,7 @@ pub(crate) const TABLE: &[Properties] = &[
     operation("pause_issuance", Object::Issuer),
     row("evict", Role::ProfileFault),
     row("fail_accept", Role::ProfileFault).needs(Needs::Bytes),
+    row("fail_lookups", Role::ProfileFault).needs(Needs::WholeNode(Omission::Skipped)),
     row("foreign_frames", Role::ProfileFault).needs(Needs::Bytes),
     row("move_store", Role::ProfileFault).needs(Needs::WholeNode(Omission::Skipped)),
     row("tamper_balance", Role::ProfileFault),

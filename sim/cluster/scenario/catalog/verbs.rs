@@ -71,6 +71,15 @@ const MEMBERSHIP: &[Verb] = &[
         ..Verb::PLAIN
     },
     Verb {
+        name: "fail_lookups",
+        keys: &[WHO],
+        example: "fail_lookups = \"a\"",
+        doc: "Until it restarts, a node cannot look up the names of its seeds again, as when its name server is down. It needs \
+              `nodes.seeds_by_name`.",
+        need: Need::Up,
+        ..Verb::PLAIN
+    },
+    Verb {
         name: "foreign_frames",
         keys: &[WHO],
         example: "foreign_frames = \"a\"",
