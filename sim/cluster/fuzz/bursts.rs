@@ -1,4 +1,4 @@
-//! Concentrates the payments and calls of a drill around its faults.
+//! Concentrates the payments and calls of a drill at its start and around its faults.
 //!
 //! Payments are most of the cost of a drill, and those on a healthy cluster test little. Between the faults, clients pay just often
 //! enough to keep sessions open.
@@ -13,7 +13,9 @@ use crate::scenario::catalog::properties::{Object, Properties, Role};
 use crate::scenario::model::{Scenario, Start, Step, Value, Work};
 
 /// The time between two payments, and between two random calls, away from the faults.
-const QUIET_MS: u64 = 1_500;
+const QUIET_MS: u64 = 2_500;
+/// Clients are busy for this long at the start. A bug that needs no fault then fails the first drill at once.
+const OPENING_MS: u64 = 1_500;
 /// A burst begins this long before a fault begins or ends, and goes on for as long after that.
 const MARGIN_MS: u64 = 250;
 /// For how long clients stay busy while a fault acts on their requests.
@@ -25,7 +27,8 @@ fn millis(span: Duration) -> u64 {
 
 /// The stretches of a drill in which clients are busy, in order and without overlaps.
 fn busy_stretches(steps: &[Step], limit_ms: u64) -> Vec<Range<u64>> {
-    let mut stretches = Vec::new();
+    let opening = 0..OPENING_MS;
+    let mut stretches = vec![opening];
     for step in steps {
         let role = Properties::of(step.action.verb).role;
         let Start::At(at) = step.start else { continue };
@@ -98,11 +101,11 @@ mod tests {
     use crate::scenario::model::Target;
 
     #[test]
-    fn clients_are_busy_when_a_fault_begins_and_when_it_ends() {
+    fn clients_are_busy_at_the_start_and_when_a_fault_begins_or_ends() {
         let pause =
             |at_ms, lasts_ms| Planned { at_ms, lasts_ms: Some(lasts_ms), action: on("pause", Target::ANY) };
-        let steps = planned::steps(20_000, vec![pause(100, 300), pause(5_000, 14_900)]);
+        let steps = planned::steps(20_000, vec![pause(1_600, 300), pause(5_000, 14_900)]);
 
-        assert_eq!(busy_stretches(&steps, 20_000), [1..650, 4_750..5_250, 19_650..20_000]);
+        assert_eq!(busy_stretches(&steps, 20_000), [1..2_150, 4_750..5_250, 19_650..20_000]);
     }
 }

@@ -107,7 +107,7 @@ mod tests {
             },
             ..Sabotage::of("all")
         };
-        let text = "name = 'credits'\ntime_limit = '150s'\nnodes.names = ['a']\nconfig.issuance.issuer = 'a'\n\
+        let text = "name = 'credits'\ntime_limit = '300s'\nnodes.names = ['a']\nconfig.issuance.issuer = 'a'\n\
                     config.netting.credit = { account = 'wallet:0', currency = 'EUR' }";
         let options = LoadOptions::for_engine(EngineKind::Event);
         let scenario =

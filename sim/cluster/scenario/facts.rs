@@ -116,6 +116,12 @@ fn label(fields: &Fields<'_>, name: &str, problems: &mut Problems) -> Option<Opt
     if labels.is_empty() {
         let mut names: Vec<&'static str> = series().map(|series| series.name).collect();
         names.dedup();
+        if ["firedrill_cluster_folds_blocked", "firedrill_cluster_nodes_folded"].contains(&name) {
+            problems
+                .add(place, format!("drills do not count `{name}`"), "a metric of real nodes")
+                .help("use an expectation about `cells`, or call `status` with `shows` on turmoil");
+            return None;
+        }
         if name.starts_with("firedrill_netting_") {
             problems
                 .add(place, format!("drills do not count `{name}`"), "a metric of real nodes")

@@ -129,6 +129,11 @@ impl Pulls {
         Some(ask)
     }
 
+    /// Makes the next regular pull due at once.
+    pub(crate) fn hurry(&mut self, now: Instant) {
+        self.next_at = self.next_at.min(now);
+    }
+
     /// Discards who has sent everything, and asks all peers at once.
     pub(crate) fn start_over(&mut self, now: Instant) {
         self.next_at = now;

@@ -14,6 +14,7 @@ use super::ledger::Ledger;
 use super::settings::{Platform, Settings, before, is_uniform_but_for_rate, seconds};
 use crate::engine::api::Health;
 use crate::engine::{Fault, OwnFault};
+use crate::scenario::engines::WALL_AT_START;
 use crate::scenario::model::{DiskHealth, HostIx, Scenario};
 use crate::truth::world::World;
 
@@ -274,6 +275,9 @@ impl Facts {
         // Nothing contradicts the clock of a single node.
         let is_on_time =
             |host: &crate::scenario::model::Host| host.wall_offset_us.unsigned_abs() <= CLOCK_ERROR_MAX_US;
+        let genesis_ms = settings.issuance.as_ref().map_or(0, |issuance| issuance.genesis_ms);
+        let earliest_us = hosts.iter().map(|host| host.wall_offset_us).min().unwrap_or_default();
+        let is_after_genesis = WALL_AT_START.offset_micros(earliest_us).unix_ms() >= genesis_ms.cast_signed();
         let has_other_secret = |host: &HostIx| hosts[host.0].config.secret != hosts[0].config.secret;
 
         let rate = |host: &crate::scenario::model::Host| host.issuance.as_ref().map(|issuance| issuance.rate);
@@ -298,7 +302,7 @@ impl Facts {
             has_seed_names: scenario.seeds_by_name,
             has_plain_network: net.loss_ppm == 0 && net.reorder_ppm == 0 && net.bandwidth.is_none(),
             has_right_rates: true,
-            has_right_clocks: hosts.len() == 1 || hosts.iter().all(is_on_time),
+            has_right_clocks: is_after_genesis && (hosts.len() == 1 || hosts.iter().all(is_on_time)),
             has_all_rows: true,
             has_moved: false,
             has_strangers: false,

@@ -160,7 +160,7 @@ pub(super) const CALL: Verb = Verb {
         key(
             "returns",
             Kind::choice(RESULTS),
-            "The result that the call must have [default: any that the reference model allows].",
+            "The result that the call must have, or each movement of a batch [default: any that the reference model allows].",
         ),
     ],
     example: "call = { op = \"recover\", scope = \"s0\", on = \"b\" }",

@@ -155,6 +155,13 @@ impl Issuance {
             self.metrics.promotions = self.metrics.promotions.saturating_add(1);
             self.tell(IssuanceEvent::Promoted { epoch });
         }
+
+        // A peer may have stored the last rows of the handover only after it answered this node's pull.
+        let now = self.at.instant;
+        if matches!(decision, Decision::SpineBehind { .. }) && self.has_holder_left(now) {
+            self.pulls.hurry(now);
+        }
+
         let changed = self.decision.as_ref().is_none_or(|last| !last.same_as(&decision));
         if changed {
             self.tell(IssuanceEvent::Decided { decision: decision.clone() });
