@@ -80,7 +80,10 @@ pub(super) fn is_complete(world: &World, rows: &AllRows, at: Instant, store: &Le
     let (least, is_sure) = supply(rows, old, credit);
 
     let credited = credited(store, &credit.currency);
-    if !is_sure || credited >= least {
+
+    // Credits stop before the currency's total supply would overflow, and deposits are part of that supply.
+    let may_overflow = supply(rows, Window::MAX, credit).0 > i128::from(i64::MAX / 2);
+    if !is_sure || may_overflow || credited >= least {
         return Ok(());
     }
     Err(Broken::new(

@@ -160,6 +160,7 @@ impl Issuance {
         let now = self.at.instant;
         if matches!(decision, Decision::SpineBehind { .. }) && self.has_holder_left(now) {
             self.pulls.hurry(now);
+            self.pull_due(now);
         }
 
         let changed = self.decision.as_ref().is_none_or(|last| !last.same_as(&decision));
