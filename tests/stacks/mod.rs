@@ -20,6 +20,7 @@ mod look;
 mod machine;
 mod pool;
 mod ready_made;
+mod resumes;
 mod secrets;
 mod services;
 mod shorthand;

@@ -98,7 +98,7 @@ fn each_failing_cell_keeps_a_drill_and_the_terminal_and_the_job_summary_show_the
     let text = String::from_utf8(merge.output().unwrap().stdout).unwrap();
 
     let words = Value::from(text.split_whitespace().collect::<Vec<_>>().join(" "));
-    assert_has(&words, "app db deploy FAILED 1 of 1 survived 1 crash not tried not tried");
+    assert_has(&words, "app db deploy FAILED 1 of 1 not judged crash not tried not tried");
     for note in [
         "add `failover = true`",
         "shortened to fit the `time_limit` of 5 s",
@@ -106,7 +106,7 @@ fn each_failing_cell_keeps_a_drill_and_the_terminal_and_the_job_summary_show_the
     ] {
         assert_has(&words, note);
     }
-    assert_has(&stack.read("summary.md").into(), "| deploy | ❌ **FAILED 1 of 1** | ✅ survived 1 |");
+    assert_has(&stack.read("summary.md").into(), "| deploy | ❌ **FAILED 1 of 1** | not judged |");
 
     let all = report["survival"]["cells"].as_array().unwrap();
     for cell in all.iter().filter(|cell| cell["failed"] == 1) {

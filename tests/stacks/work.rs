@@ -16,7 +16,8 @@ fn faults_meet_a_client_that_is_done_at_once() {
 
     let report = campaign(&stack, "reset,cut", 7, 1);
     assert_eq!(cells(&report, "failed"), ["db lost reply"]);
-    assert_eq!(cells(&report, "survived"), ["db lost request", "db broken reconnect"]);
+    // These faults have met its work, but nobody asks the service afterwards.
+    assert_eq!(cells(&report, "not_judged"), ["db lost request", "db broken reconnect"]);
 }
 
 #[test]

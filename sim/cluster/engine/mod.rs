@@ -263,7 +263,6 @@ pub enum ExtraFault {
     FailAccept(HostIx),
     /// The running process of this host can look up no more names.
     FailLookups(HostIx),
-
     /// The checksum of a balance becomes wrong, or right again.
     Balance { account: Account, currency: Currency, is_altered: bool },
     /// The ledger is copied to [`Database::Backup`].

@@ -45,6 +45,7 @@ mod loader;
 mod mm;
 mod net;
 mod platform;
+mod protocols;
 mod sim;
 mod stack;
 mod syscall;

@@ -14,6 +14,9 @@ const TITLE: &str = "What the system survived";
 const NOT_APPLICABLE: &str = "-";
 /// A note counts its cells if there are more than this.
 const NAMED_MAX: usize = 6;
+/// A recovery that takes longer than a minute is slow.
+const SLOW_US: u64 = 60_000_000;
+const LEGEND: &str = "In brackets: the requests that failed, and the longest time from the last fault until all services served again.";
 
 #[derive(Serialize)]
 pub(crate) struct SurvivalTable {
@@ -35,6 +38,8 @@ struct Row {
 #[derive(Serialize)]
 struct Entry {
     standing: Standing,
+    /// Whether services took so long to resume that the cell has to stand out.
+    is_slow: bool,
     text: String,
     why_not_tried: Option<String>,
     /// The seed of its [`FailingCell`]. A page cannot represent every seed as a number.
@@ -46,28 +51,46 @@ struct FailingCell {
     name: String,
     seed: String,
     headline: String,
+    #[serde(skip)]
+    identity: String,
     command: Option<String>,
     scenario: Option<String>,
+}
+
+/// The failed requests and the time until services resumed, as in ` (12 failed, 3 s)`.
+fn cost(counts: Counts) -> String {
+    let Some(resumed_us) = counts.resumed_after_us else { return String::new() };
+
+    let seconds = resumed_us.div_ceil(1_000_000).max(1);
+    let time = if resumed_us > SLOW_US {
+        format!("after {} MINUTES", seconds.div_ceil(60))
+    } else {
+        format!("{seconds} s")
+    };
+    format!(" ({} failed, {time})", counts.failed_requests)
 }
 
 impl Entry {
     fn of(counts: Counts) -> Self {
         let judged = counts.survived + counts.failed + counts.known;
         let text = match counts.standing() {
-            Standing::Survived if counts.with_exit > 0 => format!("survived {judged}*"),
-            Standing::Survived => format!("survived {judged}"),
+            Standing::Survived if counts.with_exit > 0 => format!("survived {judged}*{}", cost(counts)),
+            Standing::Survived => format!("survived {judged}{}", cost(counts)),
             Standing::Failed => format!("FAILED {} of {judged}", counts.failed),
             Standing::Known => format!("known {} of {judged}", counts.known),
+            Standing::NotJudged => "not judged".to_owned(),
             Standing::NotTried => "not tried".to_owned(),
         };
-        Self { standing: counts.standing(), text, why_not_tried: None, seed: None }
+        let is_slow = counts.standing() == Standing::Survived && counts.resumed_after_us > Some(SLOW_US);
+        Self { standing: counts.standing(), is_slow, text, why_not_tried: None, seed: None }
     }
 
     fn painted(&self, cells: usize) -> String {
         let style = match self.standing {
+            Standing::Survived if self.is_slow => STRONG,
             Standing::Survived => GOOD,
             Standing::Failed => BAD,
-            Standing::Known => STRONG,
+            Standing::Known | Standing::NotJudged => STRONG,
             Standing::NotTried => FAINT,
         };
         format!("{}{}", paint(style, &self.text), " ".repeat(cells.saturating_sub(self.text.len())))
@@ -75,9 +98,10 @@ impl Entry {
 
     fn markdown(&self) -> String {
         match self.standing {
+            Standing::Survived if self.is_slow => format!("⚠️ **{}**", self.text),
             Standing::Survived => format!("✅ {}", self.text),
             Standing::Failed => format!("❌ **{}**", self.text),
-            Standing::Known | Standing::NotTried => self.text.clone(),
+            Standing::Known | Standing::NotJudged | Standing::NotTried => self.text.clone(),
         }
     }
 }
@@ -98,7 +122,7 @@ impl SurvivalTable {
 
         let mut rows: Vec<Row> = Vec::new();
         let mut failures = Vec::new();
-        let mut reasons: Vec<(String, Vec<String>)> = Vec::new();
+        let mut reasons: Vec<((Standing, String), Vec<String>)> = Vec::new();
         for cell in &survival.cells {
             if rows.iter().all(|row| row.situation != cell.situation) {
                 let entries =
@@ -112,10 +136,12 @@ impl SurvivalTable {
                     name,
                     seed: example.seed.to_string(),
                     headline: example.headline.clone(),
+                    identity: example.identity.clone(),
                     command: command(example.kept.as_ref(), example.seed),
                     scenario: example.kept.as_ref().map(|kept| kept.scenario.clone()),
                 });
             } else if let Some(why) = survival.why_not_tried(cell) {
+                let why = (cell.counts.standing(), why);
                 match reasons.iter_mut().find(|(reason, _)| *reason == why) {
                     Some((_, names)) => names.push(name),
                     None => reasons.push((why, vec![name])),
@@ -123,18 +149,41 @@ impl SurvivalTable {
             }
         }
 
-        let note = |(why, names): (String, Vec<String>)| {
+        let note = |((standing, why), names): ((Standing, String), Vec<String>)| {
             let cells =
                 if names.len() > NAMED_MAX { format!("{} cells", names.len()) } else { names.join(", ") };
-            format!("Not tried: {cells}: {why}.")
+            let lack = if standing == Standing::NotJudged { "Not judged" } else { "Not tried" };
+            format!("{lack}: {cells}: {why}.")
         };
+        let has_costs = survival.cells.iter().any(|cell| cell.counts.resumed_after_us.is_some());
+        let legend = has_costs.then(|| LEGEND.to_owned());
+
         Some(Self {
             services,
             rows,
             mixed: Entry::of(survival.mixed),
             failures,
-            notes: reasons.into_iter().map(note).chain(survival.caveats()).collect(),
+            notes: legend
+                .into_iter()
+                .chain(reasons.into_iter().map(note))
+                .chain(survival.caveats())
+                .collect(),
         })
+    }
+
+    /// The failing cells of each failure. Every cell keeps its own drill, since two bugs can fail the same check.
+    fn failures_by_identity(&self) -> Vec<Vec<&FailingCell>> {
+        let mut groups: Vec<Vec<&FailingCell>> = Vec::new();
+        for cell in &self.failures {
+            match groups
+                .iter_mut()
+                .find(|group| group[0].identity == cell.identity && !cell.identity.is_empty())
+            {
+                Some(group) => group.push(cell),
+                None => groups.push(vec![cell]),
+            }
+        }
+        groups
     }
 
     /// Writes it for a terminal that is this wide. Services that do not fit continue in another block.
@@ -165,9 +214,14 @@ impl SurvivalTable {
         if !self.failures.is_empty() || !self.notes.is_empty() {
             writeln!(f)?;
         }
-        for FailingCell { name, headline, command, .. } in &self.failures {
-            writeln!(f, "  {}", hanging(&format!("{name}: {headline}"), 4, cells))?;
-            command.iter().try_for_each(|command| writeln!(f, "    {command}"))?;
+        for failing in self.failures_by_identity() {
+            writeln!(f, "  {}", hanging(&failing[0].headline, 4, cells))?;
+
+            let column = failing.iter().map(|cell| width(&cell.name)).max().unwrap_or_default() + 2;
+            for FailingCell { name, command, .. } in failing {
+                let line = padded(name, column) + command.as_deref().unwrap_or_default();
+                writeln!(f, "    {}", line.trim_end())?;
+            }
         }
         self.notes.iter().try_for_each(|note| writeln!(f, "  {}", paint(FAINT, hanging(note, 4, cells))))
     }
@@ -189,9 +243,12 @@ impl SurvivalTable {
         }
         text += &format!("\nDrills that mix faults: {}\n\n", self.mixed.markdown());
 
-        for FailingCell { name, headline, command, .. } in &self.failures {
-            text += &format!("- **{}**: {}\n", markdown_cell(name), markdown_cell(headline));
-            text.extend(command.iter().map(|command| format!("  - {}\n", markdown_cell(command))));
+        for failing in self.failures_by_identity() {
+            text += &format!("- {}\n", markdown_cell(&failing[0].headline));
+            for FailingCell { name, command, .. } in failing {
+                let command = command.as_deref().map(|command| format!(": {}", markdown_cell(command)));
+                text += &format!("  - **{}**{}\n", markdown_cell(name), command.unwrap_or_default());
+            }
         }
         text.extend(self.notes.iter().map(|note| format!("- {}\n", markdown_cell(note))));
         text + "\n"

@@ -89,7 +89,6 @@ pub(super) struct Place {
     /// Whether its next accept has to fail.
     pub(super) fails_accept: bool,
     pub(super) lookups: Lookups,
-
     /// In this boot, received frames that are signed with this secret are [translated](crate::engine::dialect).
     pub(super) foreign_secret: Option<Secret>,
     pub(super) state_folder: Option<StateFolder>,
@@ -200,7 +199,6 @@ impl Fabric {
                 database: Database::Original,
                 fails_accept: false,
                 lookups: Lookups::None,
-
                 foreign_secret: None,
                 state_folder: None,
                 stop: Arc::new(Notify::new()),
@@ -388,7 +386,6 @@ impl State {
         place.finished = false;
         place.foreign_secret = None;
         place.lookups = Lookups::None;
-
         place.stop = Arc::new(Notify::new());
         place.connects = Arc::new(Semaphore::new(CONNECTS_MAX));
         place.clock.boot(now);

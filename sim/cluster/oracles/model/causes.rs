@@ -118,7 +118,6 @@ pub(super) struct Causes {
     is_failing_over: bool,
     /// No node that served before such a crash is left, so the others cannot tell the new primary from an outdated copy.
     pub(super) unwitnessed_failover: Period,
-
     /// Some node uses another database that can hold money, so all nodes may have to stop.
     disputed: Period,
     /// The original, and the databases that have taken payments since, each with the time of its first.

@@ -78,7 +78,6 @@ pub(super) fn is_complete(world: &World, rows: &AllRows, at: Instant, store: &Le
     }
 
     let (least, is_sure) = supply(rows, old, credit);
-
     let credited = credited(store, &credit.currency);
 
     // Credits stop before the currency's total supply would overflow, and deposits are part of that supply.

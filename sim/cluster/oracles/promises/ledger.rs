@@ -440,12 +440,10 @@ impl Ledger {
     }
 
     /// Returns whether a promise may depend on it before its deadline. Only the hosts that are `awake` get the answer at once.
-
     pub(super) fn transacted(
         &mut self,
         transaction: &Transaction<'_>,
         awake: HostSet,
-
         settings: &Settings,
     ) -> bool {
         let now = transaction.at;

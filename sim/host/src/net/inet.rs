@@ -4,10 +4,12 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::ops::Range;
 
 use firedrill::inspect::{ConnectionId, ForgottenBy};
+use firedrill::orchestrator::{Caller, Traffic};
 use firedrill_world::Instant;
 use rustix::io::Errno;
 
 use super::packet::{Body, Flag, Packet, Segment, is_for_many};
+use super::tap::Tap;
 use super::tcp::Stream;
 use super::{Listener, Network, Protocol, Received, Socket, SocketId, Target};
 use crate::abi::{ANY, ERR, HUP, IN, OUT, RDHUP, require, when};
@@ -38,6 +40,7 @@ pub(super) struct Tcp {
     /// Whether it has no file any more.
     is_orphan: bool,
     timer: Option<Instant>,
+    tap: Option<Tap>,
 }
 
 impl Tcp {
@@ -276,6 +279,9 @@ impl Network {
         self.last_stream = self.last_stream.wrapping_add(1);
         let mut out = Vec::new();
         let stream = Stream::connect(self.now, self.last_stream, self[id].options.tuning(), &mut out);
+        if let Some(Caller::Host(server)) = self.caller_at(to.ip()) {
+            self.tcp(id).tap = Some(Tap::of_caller(self.now, server));
+        }
         self.start_stream(id, stream, (from, to), out);
         Err(Errno::INPROGRESS)
     }
@@ -297,6 +303,7 @@ impl Network {
     fn drop_stream(&mut self, id: SocketId) {
         let tcp = self.tcp(id);
         (tcp.stream, tcp.is_known_open) = (None, false);
+        tcp.tap = None;
         self.disconnect(id);
     }
 
@@ -307,9 +314,14 @@ impl Network {
         action: impl FnOnce(&mut Stream, Instant, &mut Vec<Segment>) -> T,
     ) -> Option<T> {
         let (now, mut out) = (self.now, std::mem::take(&mut self.segments));
-        let Protocol::Tcp(tcp) = &mut self[id].protocol else { return None };
+        let Protocol::Tcp(tcp) = &mut self.sockets.get_mut(&id)?.protocol else { return None };
         let (stream, from, to) = (tcp.stream.as_mut()?, tcp.ends.local?, tcp.ends.peer?);
         let result = action(stream, now, &mut out);
+
+        if let Some(tap) = &mut tcp.tap {
+            tap.follow(now, stream, &mut self.traffic);
+        }
+
         note_state(from, to, stream);
         let is_over = stream.is_over();
         let due = stream.due().filter(|_| !is_over);
@@ -332,7 +344,15 @@ impl Network {
     }
 
     pub(super) fn send_tcp(&mut self, id: SocketId, data: &[u8]) -> Result<usize, Errno> {
-        self.with_stream(id, |stream, now, out| stream.write(now, data, out)).unwrap_or(Err(Errno::PIPE))
+        let taken = self
+            .with_stream(id, |stream, now, out| stream.write(now, data, out))
+            .unwrap_or(Err(Errno::PIPE))?;
+
+        let protocol = self.sockets.get_mut(&id).map(|socket| &mut socket.protocol);
+        if let Some(Protocol::Tcp(Tcp { tap: Some(tap), .. })) = protocol {
+            tap.write(self.now, &data[..taken], &mut self.traffic);
+        }
+        Ok(taken)
     }
 
     pub(super) fn receive_tcp(&mut self, id: SocketId, room: usize, peeks: bool) -> Result<Received, Errno> {
@@ -512,16 +532,23 @@ impl Network {
             }
         }
         let takers = self.listeners(packet.to.port()).filter(|id| asks && self[*id].hears(packet.to.ip()));
-        let Some(listener) = self.choose(takers.collect(), packet.from) else {
+        let listener = self.choose(takers.collect(), packet.from);
+        let caller = self.caller_at(packet.from.ip()).filter(|_| asks);
+        let refusal = caller.map(|caller| Traffic::Refused(caller, packet.to.port()));
+
+        let Some(listener) = listener else {
+            self.traffic.extend(refusal);
             return packet.refusal().into_iter().for_each(|refusal| self.launch(refusal));
         };
         // The peer asks again in a second.
         if self.tcp(listener).listener.as_ref().is_some_and(Listener::is_full) {
-            return;
+            return self.traffic.extend(refusal);
         }
         let (options, mut out) = (self[listener].options.clone(), Vec::new());
         let stream = Stream::accept(self.now, segment, options.tuning(), &mut out);
-        let tcp = Tcp { came_to: Some(listener), is_passive: true, is_known_open: true, ..Tcp::default() };
+        let tap = caller.map(|caller| Tap::of_server(&stream, caller, packet.to.port()));
+        let tcp =
+            Tcp { came_to: Some(listener), is_passive: true, is_known_open: true, tap, ..Tcp::default() };
         let id = self.add(self[listener].domain, libc::SOCK_STREAM, options, Protocol::Tcp(tcp));
         self.bound.entry((libc::SOCK_STREAM, packet.to.port())).or_default().push(id);
         self.start_stream(id, stream, (packet.to, packet.from), out);

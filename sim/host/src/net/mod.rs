@@ -10,6 +10,7 @@ mod inet;
 pub(crate) mod netlink;
 mod options;
 pub(crate) mod packet;
+pub(crate) mod tap;
 pub(crate) mod tcp;
 mod time_wait;
 mod udp;
@@ -19,6 +20,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::net::SocketAddr;
 use std::rc::Rc;
 
+use firedrill::orchestrator::Traffic;
 use firedrill_world::{Instant, Rng};
 use rustix::io::Errno;
 
@@ -111,6 +113,9 @@ pub(crate) struct Network {
     pub(crate) events: VecDeque<(SocketId, u32)>,
     /// For other hosts, and for clients.
     pub(crate) outgoing: Vec<Packet>,
+    /// Whether the requests of other hosts are [followed](tap), and what has been seen of them.
+    pub(crate) is_tapped: bool,
+    pub(crate) traffic: Vec<Traffic>,
     sockets: IdMap<SocketId, Socket>,
     last_id: u64,
     /// Who has each port, of streams and of datagrams.
@@ -151,6 +156,8 @@ impl Network {
             now,
             events: VecDeque::new(),
             outgoing: Vec::new(),
+            is_tapped: false,
+            traffic: Vec::new(),
             sockets: IdMap::new(),
             last_id: 0,
             bound: BTreeMap::new(),
@@ -406,6 +413,9 @@ impl Network {
         if self.hosts.is_own(packet.to.ip()) {
             self.loopback.push_back(packet)
         } else {
+            if self.is_tapped && matches!(packet.body, packet::Body::Datagram(..)) {
+                self.traffic.push(Traffic::Datagram);
+            }
             self.outgoing.push(packet)
         }
     }

@@ -247,6 +247,20 @@ impl Stream {
         self.incoming.len()
     }
 
+    /// How many bytes have arrived in order.
+    pub(super) const fn arrived(&self) -> u64 {
+        self.arrived
+    }
+
+    /// The bytes from this position on. The program must not have read them yet.
+    pub(super) fn arrived_since(&self, position: u64) -> [&[u8]; 2] {
+        let read = self.arrived - self.incoming.len() as u64;
+        let skipped = position.saturating_sub(read) as usize;
+
+        let (front, back) = self.incoming.as_slices();
+        [&front[skipped.min(front.len())..], &back[skipped.saturating_sub(front.len())..]]
+    }
+
     pub(crate) const fn is_shut(&self) -> bool {
         self.is_shut
     }

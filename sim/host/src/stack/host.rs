@@ -35,6 +35,7 @@ use crate::inspect::recording::{capture, record};
 use crate::kernel::Attached;
 use crate::kernel::{End, Kernel, Launch, Line, Node, earliest};
 use crate::net::packet::{Packet, is_for_many};
+use crate::net::tap::REPEATER;
 use crate::sim::proof::Proof;
 
 /// Where clients come from.
@@ -124,6 +125,7 @@ impl Host {
         };
         let (mut kernel, lost) = Kernel::boot(&launch, node, rng, now);
         kernel.secrets = config.secrets();
+        kernel.net.is_tapped = config.member.is_some();
         let mut supervisor = Supervisor::default();
         // The hosts of a stack wait for each other.
         let is_free = config.starts_at_boot() && record(|recording| recording.holds_programs) != Some(true);
@@ -327,7 +329,7 @@ impl Host {
             let mut to_clients = Vec::new();
             self.record_answers();
             for packet in self.kernel.net.outgoing.drain(..) {
-                if packet.to.ip() == CLIENTS {
+                if packet.to.ip() == CLIENTS || packet.to.ip() == REPEATER {
                     to_clients.push(packet)
                 } else {
                     self.supervisor.has_used_network = true;
@@ -348,6 +350,10 @@ impl Host {
             }
         }
         self.report_unfinished_assertions(effects);
+        if !self.kernel.net.traffic.is_empty() {
+            let traffic = std::mem::take(&mut self.kernel.net.traffic);
+            self.report(NodeReport::Traffic(traffic.into()), effects);
+        }
 
         // Taken, or it would look like a timer that is due again at once.
         let is_lingering = self.departs_by.is_some() && self.kernel.net.is_any_lingering();

@@ -7,6 +7,7 @@ mod forbidden;
 mod setup;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use firedrill::clients::{parse_reply, request_line};
 use firedrill::orchestrator::{
@@ -56,6 +57,8 @@ pub(super) struct Orchestration {
     /// How long a check that cannot tell is tried again.
     patience: Duration,
     phase: Phase,
+    /// Whether clients are kept from learning that faults are over.
+    holds_clients: bool,
     setup: setup::Progress,
     checks: checks::Progress,
     questions: BTreeMap<String, Question>,
@@ -105,6 +108,7 @@ impl Orchestration {
             timeout: check_timeout(scenario),
             patience: check_patience(scenario),
             phase: if stack.has_setup { Phase::Setup } else { Phase::Drill },
+            holds_clients: false,
             setup: setup::Progress::new(&stack),
             checks: checks::Progress::default(),
             questions: BTreeMap::new(),
@@ -140,7 +144,9 @@ impl Orchestration {
         let lost = self.lost_members(sim);
         sim.change_machine(host, |node| {
             node.instruct(Instruction::Lost(lost));
-            node.instruct(Instruction::EndFaults);
+            if !(self.holds_clients && node.is_client()) {
+                node.instruct(Instruction::EndFaults);
+            }
         });
     }
 
@@ -201,6 +207,7 @@ impl Orchestration {
             | NodeReport::Started
             | NodeReport::Worked(_)
             | NodeReport::Requested
+            | NodeReport::Traffic(_)
             | NodeReport::VolumeChanged
             | NodeReport::Served => {}
             NodeReport::Terminated(terminated) => self.hear_termination(host, terminated, sim),
@@ -394,6 +401,25 @@ impl Orchestrator<Host> for Orchestration {
     fn adopt(&mut self, scenario: &DrillSpec) {
         self.timeout = check_timeout(scenario);
         self.patience = check_patience(scenario);
+    }
+
+    fn hold_clients(&mut self) {
+        self.holds_clients = true;
+    }
+
+    fn release_clients(&mut self, sim: &mut Sim) {
+        if !std::mem::take(&mut self.holds_clients) {
+            return;
+        }
+        for host in self.hosts() {
+            if sim.machine(host).is_some_and(Host::is_client) {
+                instruct(sim, host, Instruction::EndFaults);
+            }
+        }
+    }
+
+    fn repeat(&mut self, host: HostIx, port: u16, request: Arc<[u8]>, sim: &mut Sim) {
+        instruct(sim, host, Instruction::Repeat(port, request));
     }
 
     fn back_off(&mut self, pause: Duration, sim: &mut Sim) {

@@ -36,6 +36,8 @@ pub(crate) enum Purpose {
     State(usize),
     /// To see whether it has a role, by the number of the question.
     Role(u64),
+    /// To see whether it serves again, after its own clients have ended.
+    Repeat,
 }
 
 pub(crate) struct Visit {
@@ -55,6 +57,19 @@ pub(crate) struct Visit {
 const SOON: Duration = Duration::from_millis(50);
 
 impl Visit {
+    /// Opens a connection for an HTTP request that is given as bytes.
+    pub(crate) fn repeat(
+        ends: (SocketAddr, SocketAddr),
+        request: &[u8],
+        now: Instant,
+    ) -> (Self, Vec<Packet>) {
+        let speaks = Speaks::Http { method: String::new(), path: String::new(), body: String::new() };
+        let exchange = Exchange { text: String::new(), port: None, speaks };
+
+        let (visit, packets) = Self::begin(Purpose::Repeat, ends, &exchange, &BTreeMap::new(), now);
+        (Self { unsent: request.to_vec(), ..visit }, packets)
+    }
+
     /// Opens a connection; what to deliver to the program.
     pub(crate) fn begin(
         purpose: Purpose,
@@ -211,9 +226,10 @@ impl Visit {
             (Purpose::Read(_), _) => {
                 Some(Told::Value(value.map_or_else(|| last_number(&body), |value| value.find(&body))))
             }
-            (Purpose::Write(_) | Purpose::Probe | Purpose::State(_) | Purpose::Role(_), _) => {
-                Some(Told::Done)
-            }
+            (
+                Purpose::Write(_) | Purpose::Probe | Purpose::State(_) | Purpose::Role(_) | Purpose::Repeat,
+                _,
+            ) => Some(Told::Done),
         }
     }
 }

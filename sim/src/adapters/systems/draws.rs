@@ -15,7 +15,7 @@ use crate::analysis::shrink::symptoms;
 use crate::analysis::steer::{self, Drills, Outline, Reached, reached};
 use crate::model::ordering::Gather;
 use crate::model::outcome::Failure;
-use crate::model::record::{Expectation, Record};
+use crate::model::record::{Expectation, Record, ServiceWork};
 use crate::model::scenario::stack::Faults;
 use crate::model::scenario::{
     Demands, Dialect, DrillSpec, Fact, FaultSet, FuzzOptions, MEETS_WORK, Pattern, SEEDS_A_BOOT, Start,
@@ -188,7 +188,21 @@ impl<S: Driver> RandomDrills<S> {
                 .exits
                 .iter()
                 .any(|exit| exit.termination.process == Process::Service && !exit.termination.is_stopped);
-            Some(Attempt { cell, has_struck, has_given_up })
+
+            let own = record.services.iter().find(|service| service.name == purpose.service);
+            let is_judged = |service: &&ServiceWork| {
+                drill.resumes.as_ref().is_some_and(|it| it.has_service(&service.name))
+            };
+            let judged = || record.services.iter().filter(is_judged);
+            Some(Attempt {
+                cell,
+                has_struck,
+                has_given_up,
+                has_met_service: own.is_none_or(|service| service.is_met),
+                is_unasked: own.filter(is_judged).is_some_and(|service| !service.has_resumed),
+                failed_requests: judged().map(|service| service.failed).sum(),
+                resumed_after_us: judged().filter_map(|service| service.resumed_after_us).max(),
+            })
         });
 
         let pairs = steer::pairs(&drill.steps, &acted, steer::NEAR);

@@ -10,7 +10,8 @@ use crate::model::outcome::{Applied, Happening};
 use super::traced::Traced;
 use crate::model::outcome::Failure;
 use crate::model::record::{Expectation, ExpectationState, Record};
-use crate::model::scenario::{FindingOptions, MEETS_WORK, STAYS_UP};
+use crate::model::scenario::stack::CHECK;
+use crate::model::scenario::{FindingOptions, MEETS_WORK, RESUMES, STAYS_UP};
 use crate::model::text::say::Fact;
 use crate::model::verdict::{Cause, Waivers};
 
@@ -143,6 +144,30 @@ impl Outcome {
             && !self.off.contains_key(MEETS_WORK.name);
         if lacks_work && self.record.has_passed() {
             self.record.basis.miss_work(Cause::MissedTrigger);
+        }
+        if self.record.has_passed() {
+            self.miss_witness(finding);
+        }
+    }
+
+    /// A finding that passes says nothing if its rule could not have failed.
+    fn miss_witness(&mut self, finding: &FindingOptions) {
+        let record = &mut self.record;
+
+        if let Some(check) = finding.check.as_deref()
+            && !record.basis.properties.names().contains(&check)
+        {
+            let why =
+                format!("the stack no longer has {check:?}; if it was renamed, change `check` in [finding]");
+            record.basis.miss_by(CHECK.name, why, Some(Cause::MissedTrigger));
+        }
+
+        if let Some(service) = finding.resumes.as_deref()
+            && !record.services.iter().any(|work| work.name == service && work.has_resumed)
+            && !self.off.contains_key(RESUMES.name)
+        {
+            let why = format!("nobody asks {service} after the faults any more");
+            record.basis.miss_by(RESUMES.name, why, Some(Cause::MissedTrigger));
         }
     }
 

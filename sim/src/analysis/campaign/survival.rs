@@ -50,6 +50,11 @@ pub(crate) struct Cell {
 pub(crate) struct Example {
     pub(crate) seed: u64,
     pub(crate) headline: String,
+    /// Reports of 0.1.4 lack it.
+    #[serde(default)]
+    pub(crate) identity: String,
+    #[serde(skip)]
+    pub(crate) invariant: String,
     #[serde(skip)]
     pub(crate) meets_work: bool,
     pub(crate) kept: Option<KeptDrill>,
@@ -62,10 +67,17 @@ enum Doubt {
     NoEffect,
     NoWork,
     NotChecked,
+    IdleService,
+    UnaskedService,
+    OtherFailure,
 }
 
 impl Doubt {
     fn of(tested: &Tested) -> Option<Self> {
+        if tested.failure.is_some() && tested.void.is_none() {
+            return Some(Self::OtherFailure);
+        }
+
         // A waiver lets the campaign pass. It does not turn a drill that tested nothing into one that was survived.
         if tested.attempt.is_some_and(|attempt| !attempt.has_struck) || tested.basis.has_missed(FAULTS) {
             Some(Self::NoEffect)
@@ -73,6 +85,10 @@ impl Doubt {
             Some(Self::NoWork)
         } else if tested.basis.missed().is_some() || tested.void.is_some() {
             Some(Self::NotChecked)
+        } else if tested.attempt.is_some_and(|attempt| !attempt.has_met_service) {
+            Some(Self::IdleService)
+        } else if tested.attempt.is_some_and(|attempt| attempt.is_unasked) {
+            Some(Self::UnaskedService)
         } else {
             None
         }
@@ -81,9 +97,21 @@ impl Doubt {
     const fn describe(self) -> &'static str {
         match self {
             Self::NoEffect => "the fault had no effect",
+            Self::OtherFailure => "the drill failed before that fault had an effect",
             Self::NoWork => "the fault met no work of a client",
             Self::NotChecked => "a check did not run",
+            Self::IdleService => {
+                "the service had no work when the fault came; give it a client, or a check on its host"
+            }
+            Self::UnaskedService => {
+                "nobody asked the service after the faults; let a client go on until /run/drill-over appears, or add a check that asks it"
+            }
         }
+    }
+
+    /// Whether the situation came about, but nothing would have noticed a failure of the service.
+    const fn leaves_unjudged(self) -> bool {
+        matches!(self, Self::IdleService | Self::UnaskedService)
     }
 }
 
@@ -98,6 +126,15 @@ pub(crate) struct Counts {
     pub(crate) known: u64,
     /// Those whose fault had no effect or met no work, or that missed a check.
     pub(crate) inconclusive: u64,
+    /// How many of the inconclusive drills had their fault, but nothing that would have noticed a failure.
+    #[serde(default)]
+    pub(crate) not_judged: u64,
+    /// The requests that services failed in the survived drills.
+    #[serde(default)]
+    pub(crate) failed_requests: u64,
+    /// The longest time in those from the last fault until all services served again.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) resumed_after_us: Option<u64>,
 }
 
 /// What the drills of a cell add up to.
@@ -107,6 +144,7 @@ pub(crate) enum Standing {
     Survived,
     Failed,
     Known,
+    NotJudged,
     NotTried,
 }
 
@@ -116,16 +154,20 @@ impl Counts {
             Self { failed: 1.., .. } => Standing::Failed,
             Self { known: 1.., .. } => Standing::Known,
             Self { survived: 1.., .. } => Standing::Survived,
+            Self { not_judged: 1.., .. } => Standing::NotJudged,
             _ => Standing::NotTried,
         }
     }
 
-    const fn merge(&mut self, other: Self) {
+    fn merge(&mut self, other: Self) {
         self.survived += other.survived;
         self.with_exit += other.with_exit;
         self.failed += other.failed;
         self.known += other.known;
         self.inconclusive += other.inconclusive;
+        self.not_judged += other.not_judged;
+        self.failed_requests += other.failed_requests;
+        self.resumed_after_us = self.resumed_after_us.max(other.resumed_after_us);
     }
 }
 
@@ -169,7 +211,9 @@ impl Survival {
             Some(attempt) => &mut self.cells[attempt.cell].counts,
             None => &mut self.mixed,
         };
-        let has_failed = tested.failure.is_some() && tested.void.is_none();
+        // A failure belongs to a cell only if the fault of that cell has had an effect.
+        let has_struck = tested.attempt.is_none_or(|attempt| attempt.has_struck);
+        let has_failed = tested.failure.is_some() && tested.void.is_none() && has_struck;
 
         if has_failed {
             counts.failed += 1;
@@ -177,12 +221,17 @@ impl Survival {
             counts.known += 1;
         } else if let Some(doubt) = Doubt::of(tested) {
             counts.inconclusive += 1;
+            counts.not_judged += u64::from(doubt.leaves_unjudged());
             if let Some(attempt) = tested.attempt {
                 self.cells[attempt.cell].doubts.insert(doubt);
             }
         } else {
             counts.survived += 1;
-            counts.with_exit += u64::from(tested.attempt.is_some_and(|attempt| attempt.has_given_up));
+            if let Some(attempt) = tested.attempt {
+                counts.with_exit += u64::from(attempt.has_given_up);
+                counts.failed_requests += attempt.failed_requests;
+                counts.resumed_after_us = counts.resumed_after_us.max(attempt.resumed_after_us);
+            }
         }
 
         if let Some(attempt) = tested.attempt
@@ -190,6 +239,8 @@ impl Survival {
         {
             self.cells[attempt.cell].example.get_or_insert_with(|| Example {
                 seed: tested.seed,
+                identity: tested.identity.clone(),
+                invariant: tested.facts.as_ref().map(|facts| facts.invariant.clone()).unwrap_or_default(),
                 headline: tested
                     .facts
                     .as_ref()
@@ -245,7 +296,9 @@ impl Survival {
                     .to_owned(),
             );
         }
-        if all.failed >= FAILURES_MIN && all.survived + all.inconclusive == 0 {
+        let has_failed = |cell: &Cell| cell.doubts.iter().all(|doubt| *doubt == Doubt::OtherFailure);
+        let are_all_failures = self.mixed.inconclusive == 0 && self.cells.iter().all(has_failed);
+        if all.failed + all.inconclusive >= FAILURES_MIN && all.survived == 0 && are_all_failures {
             caveats.push(
                 "Every drill failed. Use `run` to see whether the file also fails without faults.".to_owned(),
             );
@@ -253,10 +306,18 @@ impl Survival {
         caveats
     }
 
-    /// Why a cell was not tried, if it was not.
+    /// How many cells have a result, of those that the file allows. `None` without a table.
+    pub(crate) fn judged(&self) -> Option<(usize, usize)> {
+        let allowed = || self.cells.iter().filter(|cell| cell.obstacle.is_none());
+        let judged = allowed()
+            .filter(|cell| !matches!(cell.counts.standing(), Standing::NotJudged | Standing::NotTried));
+        (!self.is_empty()).then(|| (judged.count(), allowed().count()))
+    }
+
+    /// Why a cell was not tried or not judged, if that is so.
     pub(crate) fn why_not_tried(&self, cell: &Cell) -> Option<String> {
         match &cell.obstacle {
-            _ if cell.counts.standing() != Standing::NotTried => None,
+            _ if !matches!(cell.counts.standing(), Standing::NotJudged | Standing::NotTried) => None,
             Some(obstacle) => Some(obstacle.clone()),
             None if cell.counts.inconclusive > 0 => {
                 let doubts: Vec<_> = cell.doubts.iter().map(|doubt| doubt.describe()).collect();

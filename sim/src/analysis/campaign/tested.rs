@@ -82,6 +82,14 @@ pub(crate) struct Attempt {
     pub(crate) has_struck: bool,
     /// Whether a service exited by itself, and an excuse or its `restart` policy accepted that.
     pub(crate) has_given_up: bool,
+    /// Whether a fault met the work of the cell's own service.
+    pub(crate) has_met_service: bool,
+    /// Whether that service usually answers requests, and was asked none after the faults.
+    pub(crate) is_unasked: bool,
+    /// The requests that services have failed.
+    pub(crate) failed_requests: u64,
+    /// The time from the last fault until the last of them served again.
+    pub(crate) resumed_after_us: Option<u64>,
 }
 
 /// What became of a seed that was handed to a thread.

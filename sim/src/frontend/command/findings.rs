@@ -225,6 +225,7 @@ impl<'a> Findings<'a> {
         // Shrinking keeps the work that faults have met, unless no fault is left.
         let meets_work = draft.found.meets_work && !draft.drill.faults().is_empty();
         let options = FindingOptions { meets_work, ..self.options(report) };
+        let options = options.witnessed_by(&failed.identity, &draft.found.invariant);
         let drill = Arc::clone(&draft.drill);
         let unrecorded = draft.found.clone();
 
@@ -327,6 +328,7 @@ impl<'a> Findings<'a> {
 
             let options =
                 FindingOptions { meets_work: example.meets_work, seeds: CELL_SEEDS, ..self.options(report) };
+            let options = options.witnessed_by(&example.identity, &example.invariant);
             let scenario = draft.found.scenario + &options.to_toml("");
             example.kept = Some(KeptDrill { name: self.folder.add(&draft.found.name, &scenario), scenario });
         }

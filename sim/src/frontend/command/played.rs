@@ -6,7 +6,9 @@ use crate::analysis::backend::{Head, Outcome, RunSummary};
 use crate::analysis::replay::{Comparison, Difference};
 use crate::model::exit::Exit;
 use crate::model::record::Conclusion;
-use crate::model::scenario::{CHECKED, Demands, MEETS_WORK};
+use crate::model::record::basis::Skipped;
+use crate::model::scenario::stack::CHECK;
+use crate::model::scenario::{CHECKED, Demands, MEETS_WORK, RESUMES};
 use crate::model::text::say::{self, Fact};
 use crate::model::verdict::Waivers;
 use crate::output::results::{self, Case, JudgedDrill};
@@ -139,6 +141,10 @@ impl Played {
                 "nothing failed, but the faults of this finding no longer meet any work of the clients{}",
                 self.with_seeds()
             );
+        }
+        let is_witness = |missed: &&Skipped| [CHECK.name, RESUMES.name].contains(&missed.check.as_str());
+        if let Some(missed) = self.outcome.record.basis.missed().filter(is_witness) {
+            return format!("nothing failed, but {}", missed.why);
         }
         format!("nothing failed, but the event that this finding waits for never came{}", self.with_seeds())
     }

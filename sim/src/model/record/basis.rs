@@ -145,7 +145,7 @@ impl Basis {
 
     /// Notes that the faults of a run struck only while its clients had nothing at stake.
     pub(crate) fn miss_work(&mut self, cause: Cause) {
-        let why = "no fault met a client's requests, or data that is checked later; clients have to send requests before `time_limit`";
+        let why = "no fault met a client's requests, or data that is checked later; clients have to send requests before `time_limit`, and get replies";
         self.miss_by(MEETS_WORK.name, why.to_owned(), Some(cause));
     }
 

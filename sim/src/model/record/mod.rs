@@ -16,6 +16,7 @@ pub(crate) mod legend;
 mod property;
 mod released;
 mod run;
+mod service;
 pub mod trace;
 pub(crate) mod trail;
 
@@ -29,4 +30,5 @@ pub use self::legend::Drawing;
 pub use self::released::{entries, results};
 pub use self::run::{Beliefs, Change, Firing, NominalCost, Record};
 pub(crate) use self::run::{ProcessExit, mask_events};
+pub(crate) use self::service::{ServiceWork, UsualRequest};
 pub use self::trail::Mark;

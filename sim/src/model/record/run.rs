@@ -11,6 +11,7 @@ use super::broken::BrokenRule;
 use super::client_work::ClientWork;
 use super::event::{Call, Event, EventKind};
 use super::expectation::Expectation;
+use super::service::{ServiceWork, UsualRequest};
 use super::trail::Mark;
 use crate::model::clients::History;
 use crate::model::file::Report;
@@ -71,6 +72,8 @@ pub struct Record {
     pub(crate) down: usize,
     /// `None` unless it is a run of programs that has clients.
     pub(crate) work: Option<ClientWork>,
+    /// The work of each service of a stack.
+    pub(crate) services: Vec<ServiceWork>,
     /// See [`Note::Strict`](crate::running::system::Note::Strict).
     pub(crate) kinder: Option<&'static str>,
     /// Counts of inputs and frames.
@@ -96,6 +99,8 @@ pub struct Record {
     pub beliefs: Vec<Beliefs>,
     /// What programs did to files, and what they sent.
     pub(crate) calls: Vec<Call>,
+    /// What services answered before the first fault.
+    pub(crate) usual_requests: Vec<UsualRequest>,
 }
 
 /// The simulated work of a run, as the time that a typical core takes for it. It is the same on every machine.
@@ -234,6 +239,7 @@ impl Record {
         secrets.mask_all(beliefs.map(|(_, belief)| belief));
         secrets.mask_all(self.expectations.iter_mut().filter_map(|expectation| expectation.seen.as_mut()));
         secrets.mask_all(self.calls.iter_mut().map(|call| &mut call.object));
+        secrets.mask_all(self.usual_requests.iter_mut().map(|request| &mut request.kind));
     }
 }
 

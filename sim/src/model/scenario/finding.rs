@@ -5,6 +5,8 @@
 
 use std::time::Duration;
 
+use super::resumes::RESUMES;
+use super::stack::CHECK;
 use crate::model::file::{Fields, Key, Kind, Page, Problems, Span, Table, Value, Written, key, texts};
 use crate::model::verdict;
 
@@ -36,6 +38,12 @@ const KEYS: &[Key] = &[
         Kind::BOOL,
         "Whether a seed counts only if a fault meets the clients' requests, or data that is checked later.",
     ),
+    key("check", Kind::TEXT, "The check that failed. A seed counts only if the stack still has it."),
+    key(
+        "resumes",
+        Kind::TEXT,
+        "The service that did not resume. A seed counts only if it answers a request after the faults.",
+    ),
     key(
         "known",
         Kind::TEXTS,
@@ -61,6 +69,8 @@ pub(crate) struct FindingOptions {
     pub(crate) jitter: Duration,
     pub(crate) all_steps: bool,
     pub(crate) meets_work: bool,
+    pub(crate) check: Option<String>,
+    pub(crate) resumes: Option<String>,
     pub(crate) known: Vec<String>,
     pub(crate) renew: Vec<String>,
     pub(crate) backend: Option<String>,
@@ -68,7 +78,25 @@ pub(crate) struct FindingOptions {
 
 impl FindingOptions {
     pub(crate) const fn unmeasured(seeds: u64, known: Vec<String>, renew: Vec<String>) -> Self {
-        Self { seeds, jitter: JITTER, all_steps: false, meets_work: false, known, renew, backend: None }
+        Self {
+            seeds,
+            jitter: JITTER,
+            all_steps: false,
+            meets_work: false,
+            check: None,
+            resumes: None,
+            known,
+            renew,
+            backend: None,
+        }
+    }
+
+    /// Makes the finding depend on what has noticed its failure. `invariant` is the name of a check, if one has failed.
+    pub(crate) fn witnessed_by(self, identity: &str, invariant: &str) -> Self {
+        let (rule, service, _) = verdict::parts(identity);
+        let check = (rule == CHECK.name).then(|| invariant.to_owned());
+        let resumes = (rule == RESUMES.name && !service.is_empty()).then(|| service.to_owned());
+        Self { check, resumes, ..self }
     }
 
     /// Reads `backend` alone, before any back end has parsed the file.
@@ -106,6 +134,8 @@ impl FindingOptions {
             seeds: fields.count("seeds", problems).unwrap_or(SEEDS_UNMEASURED),
             jitter: fields.duration("jitter", problems).unwrap_or_default(),
             meets_work: fields.bool("meets_work", problems).unwrap_or_default(),
+            check: fields.text("check", problems).map(str::to_owned),
+            resumes: fields.text("resumes", problems).map(str::to_owned),
             all_steps: fields.bool("all_steps", problems).unwrap_or_default(),
         }
     }
@@ -123,6 +153,9 @@ impl FindingOptions {
         }
         if self.meets_work {
             page.entry("meets_work", &Written::Atom(true.to_string()));
+        }
+        for (name, text) in [("check", &self.check), ("resumes", &self.resumes)] {
+            text.iter().for_each(|text| page.entry(name, &Written::text(text)));
         }
         for (name, items) in [("known", &self.known), ("renew", &self.renew)] {
             if !items.is_empty() {

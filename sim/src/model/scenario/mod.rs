@@ -24,6 +24,7 @@ mod known;
 mod model;
 mod net;
 mod read;
+mod resumes;
 mod scene;
 mod scope;
 mod shared_boot;
@@ -75,6 +76,7 @@ pub use read::TOP;
 #[doc(hidden)]
 pub use read::top;
 pub(crate) use read::{fuzz_options, input_seed_in};
+pub(crate) use resumes::{BYTES, Listener, RESUMES, Resumes};
 pub use scene::{Ids, Scene, within_limit};
 pub use scope::HOSTS_MAX;
 pub use spec::DrillSpec;

@@ -12,6 +12,7 @@ use super::header::{Header, HeaderScope};
 use super::hosts::{NODES, hosts};
 use super::model::Host;
 use super::net::{NET, net};
+use super::resumes::Resumes;
 use super::scope::Scope;
 use super::spec::DrillSpec;
 use super::stack::{self, Surroundings};
@@ -140,7 +141,11 @@ pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) 
         }
     }
 
+    let resumes =
+        if words.capabilities.programs { Resumes::read(&top, &scope.stack, problems) } else { None };
+
     Some(DrillSpec {
+        resumes,
         net: net(&top, problems),
         clients: clients(&top, words.clients, problems),
         name: header.name,

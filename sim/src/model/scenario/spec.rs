@@ -12,6 +12,7 @@ use super::expects::InFuzz;
 use super::finding::{FindingOptions, Variant};
 use super::fuzz_options::FuzzOptions;
 use super::model::{Campaign, Expect, Host, Start, Step};
+use super::resumes::Resumes;
 use super::stack::Stack;
 use crate::model::file::{SourceFile, Table};
 use crate::model::text::Secrets;
@@ -53,6 +54,8 @@ pub struct DrillSpec {
     pub off: BTreeMap<String, String>,
     /// How long the cluster may take to recover; as long as the system says when `None`.
     pub settle_within: Option<Duration>,
+    /// `None` unless the file has `[resumes]`.
+    pub(crate) resumes: Option<Resumes>,
     /// The invariant that a defect breaks which is known and not fixed yet.
     pub fails: Option<String>,
     /// Random drills like this one that belong to its test.

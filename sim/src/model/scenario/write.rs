@@ -43,6 +43,7 @@ impl DrillSpec {
             Some(path) => page.entry("stack", &Text::text(path)),
             None => self.write_setting(&mut page),
         }
+        self.resumes.iter().for_each(|resumes| resumes.write(&mut page));
         if let Some(Campaign { seeds, finds }) = &self.campaign {
             page.section("[fuzz]");
             page.entry("seeds", &Text::number(*seeds));

@@ -45,12 +45,12 @@ function failureCard({ failed, headline, needs }, index) {
 function survivalTable() {
   if (!survival) return null;
 
-  const marks = { survived: "✓ ", failed: "✗ ", known: "", not_tried: "" };
+  const marks = { survived: "✓ ", failed: "✗ ", known: "", not_judged: "", not_tried: "" };
   const cell = (entry, colspan = null) => {
     if (!entry) return make("td", { title: "does not apply to this service" }, "–");
     const text = marks[entry.standing] + entry.text;
     const content = entry.seed ? make("a", { href: `#cell-${entry.seed}` }, text) : text;
-    return make("td", { class: entry.standing, title: entry.why_not_tried, colspan }, content);
+    return make("td", { class: entry.is_slow ? "known" : entry.standing, title: entry.why_not_tried, colspan }, content);
   };
   const row = (name, cells) => make("tr", {}, make("th", { scope: "row" }, name), cells);
 

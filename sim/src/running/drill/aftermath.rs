@@ -1,5 +1,6 @@
 //! The part of a run after its time limit: recovery, the final reads, and the checks.
 
+use std::ops::ControlFlow;
 use std::time::Duration;
 
 use firedrill_world::Instant;
@@ -7,7 +8,7 @@ use firedrill_world::Instant;
 use super::conductor::Conductor;
 use super::levers::{Levers as _, Run};
 use super::options::Phases;
-use super::simulated::Simulated;
+use super::simulated::{Outage, Simulated};
 use crate::model::record::EventKind;
 use crate::model::scenario::Trigger;
 use crate::running::orchestrator::Phase;
@@ -21,6 +22,13 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 /// The pause between attempts once a recovery has taken its usual time.
 const SLOW_RECOVERY_PAUSE: Duration = Duration::from_secs(15);
+
+/// After that time, clients work and rest in turns. They rest no longer than in the situation "outage while idle".
+const CLIENTS_WORK: Duration = Duration::from_secs(3);
+const CLIENTS_REST: Duration = Duration::from_secs(30);
+
+/// How often a request is repeated for clients that have ended.
+const REPEAT_EVERY: Duration = Duration::from_secs(1);
 
 /// How long clients try to read from a cluster that owes them no answer.
 const WITHOUT_QUORUM: Duration = Duration::from_secs(10);
@@ -40,6 +48,7 @@ pub(super) fn after_the_drill<'s, S: System>(
         "the drill is over: faults end, and the cluster has to recover".to_owned()
     });
     wait_for_commands(conductor)?;
+    resume(conductor, phases.within)?;
     recover(conductor, phases)?;
     conductor.pass_deadlines()?;
     read_back(conductor, phases.within)?;
@@ -54,6 +63,71 @@ fn wait_for_commands<'s, S: System>(conductor: &mut Conductor<'s, Simulated<'s, 
         conductor.run_to(conductor.levers.now().after(LOOK_EVERY))?;
     }
     Run::Continue(())
+}
+
+/// Clients go on until each service has answered them again, or the time for recovery is over.
+fn resume<'s, S: System>(conductor: &mut Conductor<'s, Simulated<'s, S>, Trigger>, within: Duration) -> Run {
+    if conductor.levers.resumes().is_none() {
+        return Run::Continue(());
+    }
+
+    let began = conductor.levers.now();
+    let mut repeats_at = began;
+    let mut outages = conductor.levers.outages(None);
+    while !outages.is_empty() || conductor.levers.awaits_requests() {
+        let cluster = &mut conductor.levers;
+        let now = cluster.now();
+        if now.since(began) >= within {
+            outages = resume_slowly(conductor, began)?;
+            break;
+        }
+
+        cluster.note_outages(&outages);
+        if now >= repeats_at {
+            cluster.repeat_requests();
+            repeats_at = now.after(REPEAT_EVERY);
+        }
+        conductor.run_to(now.after(LOOK_EVERY))?;
+        outages = conductor.levers.outages(None);
+    }
+
+    conductor.levers.give_up_on(outages);
+    conductor.levers.release_clients();
+    Run::Continue(())
+}
+
+/// Uses the further time that a stack with a dependency has. Returns the outages that outlast it.
+fn resume_slowly<'s, S: System>(
+    conductor: &mut Conductor<'s, Simulated<'s, S>, Trigger>,
+    began: Instant,
+) -> ControlFlow<(), Vec<Outage>> {
+    let deadline = began.after(conductor.levers.slow_recovery_limit());
+    let mut outages = conductor.levers.outages(None);
+    if outages.is_empty() || conductor.levers.now() >= deadline {
+        return ControlFlow::Continue(outages);
+    }
+
+    conductor.levers.back_off(SLOW_RECOVERY_PAUSE);
+    while !outages.is_empty() && conductor.levers.now() < deadline {
+        conductor.levers.note_outages(&outages);
+        conductor.levers.suspend_clients(true);
+        conductor.run_to(conductor.levers.now().after(CLIENTS_REST))?;
+
+        conductor.levers.suspend_clients(false);
+        conductor.levers.repeat_requests();
+        conductor.run_to(conductor.levers.now().after(CLIENTS_WORK))?;
+
+        // A caller that has stopped asking says nothing of the service any more.
+        let recently = conductor.levers.now().since(began).saturating_sub(CLIENTS_REST * 10);
+        outages = conductor.levers.outages(Some(began.after(recently)));
+    }
+
+    let cluster = &mut conductor.levers;
+    cluster.back_off(Duration::ZERO);
+    if outages.is_empty() {
+        cluster.warn_of_slow_recovery(cluster.now().since(began));
+    }
+    ControlFlow::Continue(outages)
 }
 
 /// What was acknowledged has to be there: clients read it once more.

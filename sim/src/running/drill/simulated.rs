@@ -39,19 +39,23 @@ mod at_boot;
 mod basis;
 mod clients;
 mod evidence;
+mod exchanges;
 mod failover;
 mod held;
 mod inside;
 mod levers;
+mod lost_replies;
 mod programs;
 mod record;
 mod requests;
 mod restarts;
+mod resumption;
 mod stack;
 mod work;
 
 use self::at_boot::AtBoot;
 pub(super) use self::record::record;
+pub(super) use self::resumption::Outage;
 
 /// A good disk. A write takes longer than a message, as on most machines, so a process can die after one and before the other.
 pub(super) const DISK: DiskHealth = DiskHealth::Answers(Duration::from_millis(10));
@@ -115,6 +119,9 @@ pub(super) struct Simulated<'s, S: System> {
     /// Where each host is reached now.
     addresses: Arc<Mutex<Arc<[SocketAddr]>>>,
     requests: requests::Requests,
+    exchanges: exchanges::Exchanges,
+    lost_replies: lost_replies::LostReplies,
+    resumption: resumption::Resumption,
     calls: Calls,
     /// The calls so far, if they are kept.
     made: Vec<Call>,
@@ -240,6 +247,9 @@ impl<'s, S: System> Simulated<'s, S> {
             at_boot,
             addresses,
             requests: requests::Requests::default(),
+            exchanges: exchanges::Exchanges::new(scenario.hosts.len()),
+            lost_replies: lost_replies::LostReplies::default(),
+            resumption: resumption::Resumption::default(),
             calls,
             made: Vec::new(),
             orchestrator: S::linux().map(|linux| linux.orchestrator(scenario)),
@@ -282,7 +292,10 @@ impl<'s, S: System> Simulated<'s, S> {
             std::mem::take(&mut self.watch.down).into_iter().partition(|(_, graceful)| *graceful);
         // A host that goes down releases its locks on shared volumes, and cannot report that.
         let has_lost_host = !killed.is_empty() || !left.is_empty();
-        killed.into_iter().for_each(|(host, _)| self.events.ended(now, host, false));
+        for (host, _) in killed {
+            self.exchanges.down(now, host, self.first_fault);
+            self.events.ended(now, host, false);
+        }
         for host in std::mem::take(&mut self.watch.booted) {
             self.events.booted(now, host);
         }
@@ -308,6 +321,7 @@ impl<'s, S: System> Simulated<'s, S> {
             self.hear_orchestrator();
         }
         for (host, _) in left {
+            self.exchanges.down(now, host, self.first_fault);
             self.events.ended(now, host, true);
             if self.judges_exits && self.orchestrator.is_none() {
                 self.judge_departure(host);
@@ -468,6 +482,9 @@ impl<'s, S: System> Simulated<'s, S> {
         if let Some(violation) = self.known_check.take() {
             self.break_off(violation);
         }
+        if self.events.violation.is_none() {
+            self.judge_resumption();
+        }
     }
 
     /// The drill is over: what had to hold all the time did, or not.
@@ -477,6 +494,7 @@ impl<'s, S: System> Simulated<'s, S> {
         self.calls.disarm(StepIx(0));
         self.requests.end_drill(&self.finished);
         (0..self.booted.len()).for_each(|host| self.note_unfinished_lines(HostIx(host)));
+        self.begin_resumption();
         self.enter(Phase::Recovery);
         self.await_late_exits();
         if let Some(traffic) = &mut self.traffic {

@@ -58,6 +58,9 @@ pub(crate) fn drawn(
 
     if words.capabilities.programs {
         programs::add_steps(&mut scenario, words, tuning, survey);
+        if let Some(survey) = survey {
+            scenario.resumes = survey.resumes(&scenario);
+        }
     } else {
         let mut planned = draw.faults(scenario.hosts.len(), (calm_ms(limit_ms), limit_ms), tuning);
         let mut settings = Draw { rng: Seed::from_u64(seed).fork("settings").rng(), words };
@@ -124,6 +127,7 @@ fn blank(hosts: Vec<Host>) -> DrillSpec {
         expects: Vec::new(),
         off: std::collections::BTreeMap::new(),
         settle_within: None,
+        resumes: None,
         fails: None,
         campaign: None,
         fuzz: FuzzOptions::default(),

@@ -11,9 +11,9 @@ use super::activity::{Activity, Routine};
 use super::draw::{at, calm_ms};
 use super::settings::clients;
 use super::stack::offered;
-use crate::model::ordering::Gather;
-use crate::model::record::{Call, EventKind, Record};
-use crate::model::scenario::{Action, Dialect, DrillSpec, Operation, Target};
+use crate::model::ordering::{Gather, OrderByKey};
+use crate::model::record::{Call, EventKind, Record, UsualRequest};
+use crate::model::scenario::{Action, Dialect, DrillSpec, Operation, RESUMES, Resumes, STAYS_UP, Target};
 
 /// How long the programs are watched after their restart.
 const RECOVERY: Duration = Duration::from_secs(5);
@@ -23,6 +23,8 @@ const OBSERVED_MAX: Duration = Duration::from_secs(60);
 const RARE_MAX: usize = 4;
 /// How many of a point's moments are kept for each host.
 const MOMENTS_MAX: usize = 16;
+/// How many kinds of request are judged for each listener. Every finding lists them.
+const KINDS_MAX: usize = 12;
 
 /// The fewest and most characters by which a line is known.
 const PHRASE: (usize, usize) = (8, 48);
@@ -57,6 +59,8 @@ impl Point {
 pub(crate) struct Survey {
     pub(super) points: Vec<Point>,
     pub(super) activity: Activity,
+    /// What its services have answered.
+    resumes: Resumes,
 }
 
 impl Survey {
@@ -80,6 +84,7 @@ impl Survey {
             time_limit: limit.saturating_add(RECOVERY),
             // Nobody asks for its verdict.
             settle_within: Some(Duration::from_millis(1)),
+            resumes: None,
             steps,
             expects: Vec::new(),
             ..like.clone()
@@ -135,7 +140,14 @@ impl Survey {
             let is_news = !at_boot.contains(&(point.object.clone(), hosts(point)));
             point.operation != Operation::Log || point.is_rare() && (is_of_a_role || is_news)
         });
-        Self { points, activity }
+        Self { points, activity, resumes: most_frequent(&record.usual_requests) }
+    }
+
+    /// What a random drill has to answer again. A file that accepts services which do not recover gets no such rule.
+    pub(super) fn resumes(&self, drill: &DrillSpec) -> Option<Resumes> {
+        let is_waived =
+            [RESUMES.name, STAYS_UP.name, "ready"].iter().any(|rule| drill.off.contains_key(*rule));
+        (drill.is_stack() && !is_waived).then(|| self.resumes.clone())
     }
 
     /// The points at which any of these hosts did this, in any phase.
@@ -157,6 +169,20 @@ impl Survey {
         };
         self.activity.routines.iter().filter(is_request).collect()
     }
+}
+
+fn most_frequent(requests: &[UsualRequest]) -> Resumes {
+    let mut requests: Vec<&UsualRequest> = requests.iter().collect();
+    requests.order_by_key(|request| u64::MAX - request.successes);
+
+    let mut resumes = Resumes::default();
+    for UsualRequest { listener, kind, .. } in requests {
+        let kinds = resumes.0.entry(listener.clone()).or_default();
+        if kinds.len() < KINDS_MAX {
+            kinds.push(kind.clone());
+        }
+    }
+    resumes
 }
 
 fn hosts(point: &Point) -> Vec<usize> {

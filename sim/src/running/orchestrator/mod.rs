@@ -3,6 +3,9 @@
 //! This serves the package that plays programs, and may change.
 
 mod report;
+mod traffic;
+
+use std::sync::Arc;
 
 use firedrill_world::{HostIx, Machine, RequestId, Sim};
 
@@ -10,6 +13,7 @@ pub use self::report::{
     ASSERTS, Assertion, BlindSpot, Delay, DelayCause, Ending, Fragment, NodeReport, RAN, Task, Terminated,
     WORK_SAMPLE,
 };
+pub use self::traffic::{Caller, ConnectionNumber, ExchangeId, Outcome, Request, Traffic};
 use crate::model::clients::{Op, Reply};
 use crate::model::record::BrokenRule;
 use crate::model::scenario::DrillSpec;
@@ -101,6 +105,15 @@ pub trait Orchestrator<M: Machine> {
 
     /// A phase begins.
     fn enter(&mut self, phase: Phase, sim: &mut Sim<M>);
+
+    /// Keeps clients at work in the next recovery, until they are released.
+    fn hold_clients(&mut self) {}
+
+    /// Tells the clients that faults are over.
+    fn release_clients(&mut self, _sim: &mut Sim<M>) {}
+
+    /// Sends a request to a port of a host, as [`Caller::Testbed`].
+    fn repeat(&mut self, _host: HostIx, _port: u16, _request: Arc<[u8]>, _sim: &mut Sim<M>) {}
 
     /// Sets the least pause before a failed probe or program is tried again.
     fn back_off(&mut self, _pause: std::time::Duration, _sim: &mut Sim<M>) {}

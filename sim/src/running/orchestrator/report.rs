@@ -66,6 +66,9 @@ pub enum NodeReport {
     /// A client program has received data from another host.
     #[serde(skip)]
     Served,
+    /// Requests of other hosts have arrived or ended.
+    #[serde(skip)]
+    Traffic(std::sync::Arc<[super::Traffic]>),
     /// Something may have gone wrong that the drill cannot see.
     #[serde(skip)]
     BlindSpot(BlindSpot),
@@ -267,6 +270,9 @@ impl NodeReport {
     pub(crate) fn fingerprint(&self, secrets: &Secrets) -> Option<String> {
         let line = if let Self::Kernel(note) = self {
             note.line()
+        } else if let Self::Traffic(_) = self {
+            // This is the most frequent report, and even a serialization that fails allocates.
+            return None;
         } else {
             format!("\n{}", serde_json::to_string(self).ok()?)
         };

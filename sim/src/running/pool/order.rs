@@ -58,7 +58,8 @@ impl Order {
 
         let no_includes = |_: &Path| Err(io::ErrorKind::NotFound.into());
         let read = DrillSpec::parse(&self.text, Path::new("order.toml"), &no_includes, dialect).ok()?;
-        let DrillSpec { time_limit, hosts, net, clients, mut steps, settle_within, fails, .. } = read;
+        let DrillSpec { time_limit, hosts, net, clients, mut steps, settle_within, resumes, fails, .. } =
+            read;
 
         for (step, id) in steps.iter_mut().zip(&self.step_ids) {
             step.id.clone_from(id);
@@ -72,8 +73,17 @@ impl Order {
             }
         }
 
-        let mut scenario =
-            DrillSpec { time_limit, hosts, net, clients, steps, settle_within, fails, ..inherited.clone() };
+        let mut scenario = DrillSpec {
+            time_limit,
+            hosts,
+            net,
+            clients,
+            steps,
+            settle_within,
+            resumes,
+            fails,
+            ..inherited.clone()
+        };
         scenario.config.entries.retain(|entry| entry.key != SHARED_BOOT);
         scenario.config.entries.extend(read.config.get(SHARED_BOOT).cloned());
         (script_hash(&scenario) == self.script_hash).then_some(scenario)

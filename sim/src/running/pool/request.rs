@@ -96,6 +96,7 @@ fn subject_hash(scenario: &DrillSpec) -> u128 {
         clients: _,
         steps: _,
         settle_within: _,
+        resumes: _,
         fails: _,
         // No run reads these.
         name: _,
@@ -114,14 +115,14 @@ fn subject_hash(scenario: &DrillSpec) -> u128 {
 }
 
 pub(super) fn script_hash(scenario: &DrillSpec) -> u128 {
-    let DrillSpec { time_limit, hosts, net, clients, steps, settle_within, fails, .. } = scenario;
+    let DrillSpec { time_limit, hosts, net, clients, steps, settle_within, resumes, fails, .. } = scenario;
     let shared_boot = scenario.config.get(SHARED_BOOT).map(|entry| &entry.node.value);
 
     let step_hash = |Step { id, start, action, lasts, each_time, every, until, span: _ }: &Step<_>| {
         hash(&(id, start, without_spans(action), lasts, each_time, every, until))
     };
     let steps: Vec<u128> = steps.iter().map(step_hash).collect();
-    hash(&(time_limit, hosts, net, clients, steps, settle_within, fails, shared_boot))
+    hash(&(time_limit, hosts, net, clients, steps, settle_within, resumes, fails, shared_boot))
 }
 
 /// An action as a text that does not depend on its place in a file.

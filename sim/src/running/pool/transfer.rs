@@ -10,7 +10,7 @@ use crate::model::ordering::Gather;
 use crate::model::record::basis::Basis;
 use crate::model::record::{
     BrokenRule, Call, Change, ClientWork, Event, Expectation, Firing, Mark, NominalCost, ProcessExit, Record,
-    intern,
+    ServiceWork, UsualRequest, intern,
 };
 use crate::model::scenario::{DrillSpec, StepIx};
 use crate::running::drill::{Branch, Options};
@@ -74,6 +74,8 @@ pub struct SentRecord {
     identity: Option<String>,
     down: usize,
     work: Option<ClientWork>,
+    services: Vec<ServiceWork>,
+    usual_requests: Vec<UsualRequest>,
     kinder: Option<String>,
     cost: NominalCost,
     beliefs: Vec<BTreeMap<String, Vec<(u64, String)>>>,
@@ -137,6 +139,8 @@ impl SentRecord {
             identity: run.identity,
             down: run.down,
             work: run.work,
+            services: run.services,
+            usual_requests: run.usual_requests,
             kinder: run.kinder.map(str::to_owned),
             cost: run.cost,
             calls: run.calls,
@@ -260,6 +264,8 @@ impl SentRecord {
             identity: self.identity,
             down: self.down,
             work: self.work,
+            services: self.services,
+            usual_requests: self.usual_requests,
             kinder: self.kinder.as_deref().map(intern),
             cost: self.cost,
             calls: self.calls,

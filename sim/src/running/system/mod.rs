@@ -246,10 +246,11 @@ impl<S: System> Words<S> {
             words.dialect.invariants.push(STAYS_UP);
         }
         if S::linux().is_some() {
-            words
-                .dialect
-                .invariants
-                .extend([crate::model::scenario::WORK_LIMIT, crate::model::scenario::MEETS_WORK]);
+            words.dialect.invariants.extend([
+                crate::model::scenario::WORK_LIMIT,
+                crate::model::scenario::MEETS_WORK,
+                crate::model::scenario::RESUMES,
+            ]);
         }
         words.dialect.invariants.push(CHECKED);
         words.dialect.survives = S::survives();

@@ -7,6 +7,7 @@ use firedrill_world::{Effects, Now, RequestId};
 use super::{Ask, CLIENTS, Host, NO_PORT, PROBE_EVERY, PROBE_READY_EVERY};
 use crate::inspect::recording::capture;
 use crate::net::packet::{Body, Packet};
+use crate::net::tap::REPEATER;
 use crate::stack::config::Probe;
 use crate::stack::exchange::{Exchange, Speaks};
 use crate::stack::placeholders::{self, Syntax};
@@ -22,6 +23,17 @@ impl Host {
         self.visits.push(visit);
         self.deliver_from_client(&packets);
         Ok(())
+    }
+
+    /// Sends a request again that another host has sent before. Only the tap reads the reply.
+    pub(super) fn repeat(&mut self, now: Now, port: u16, request: &[u8]) {
+        let server = (self.kernel.net.hosts.own_address(), port).into();
+        self.next_client = self.next_client.checked_add(1).unwrap_or(1024);
+
+        let client = (REPEATER, self.next_client).into();
+        let (visit, packets) = Visit::repeat((client, server), request, now.instant);
+        self.visits.push(visit);
+        self.deliver_from_client(&packets);
     }
 
     fn deliver_from_client(&mut self, packets: &[Packet]) {
@@ -58,7 +70,7 @@ impl Host {
                     effects,
                 );
             }
-            (_, None) => {}
+            (Purpose::Repeat, _) | (_, None) => {}
         }
         if self.visits[place].is_over() {
             self.visits.remove(place);

@@ -52,6 +52,8 @@ pub(in crate::stack) enum Instruction {
     /// For a client that does not end by itself.
     StopProgram,
     Run(Command),
+    /// Sends these bytes to a port.
+    Repeat(u16, std::sync::Arc<[u8]>),
     /// Starts the command of a look.
     Invite(Vec<String>),
     /// By the name of a role, and the number of the question.
@@ -233,6 +235,7 @@ impl Host {
                 }
                 self.add_command(command);
             }
+            Instruction::Repeat(port, request) => self.repeat(now, port, &request),
             Instruction::Invite(args) => self.start_guest(&args),
             Instruction::AskRole(name, number) => {
                 match self.config.member.as_ref().and_then(|member| member.roles.get(&name)).cloned() {

@@ -255,7 +255,10 @@ impl Page<'_> {
                 } else {
                     format!("; {} more cut off", report.cut_off.len())
                 };
-                format!("{drills}, {}{}{}{cut_off}", report.basis.held(), goals(result), known(result))
+                let judged = report.survival.judged();
+                let cells = judged
+                    .map_or_else(String::new, |(judged, all)| format!("; {judged} of {all} cells judged"));
+                format!("{drills}, {}{}{}{cells}{cut_off}", report.basis.held(), goals(result), known(result))
             }
             Conclusion::Incomplete | Conclusion::Stale => {
                 if let Some(guard) = result.unnoticed() {

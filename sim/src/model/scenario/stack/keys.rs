@@ -174,7 +174,7 @@ pub(crate) static TOP_OF_PROGRAMS: LazyLock<Vec<Key>> = LazyLock::new(|| {
          values override it.",
     );
     let usual = TOP.iter().map(|key| Key { required: key.required && key.name != "nodes", ..*key });
-    usual.chain([stack]).chain(STACK_TOP.iter().copied()).collect()
+    usual.chain([stack, crate::model::scenario::resumes::KEY]).chain(STACK_TOP.iter().copied()).collect()
 });
 
 pub(super) const fn of(section: Section) -> &'static [Key] {

@@ -33,6 +33,9 @@ impl<S: System> Simulated<'_, S> {
     pub(super) fn track_report(&mut self, host: HostIx, report: &NodeReport) {
         if let NodeReport::Started = report {
             self.tracked[host.0].lives.started = Some(self.now());
+            self.exchanges.hosts[host.0].successes_in_life = 0;
+        } else if let NodeReport::Traffic(traffic) = report {
+            traffic.iter().for_each(|traffic| self.note_traffic(host, traffic));
         } else if let NodeReport::Worked(program) = report {
             self.count_work(host, program);
         } else if let NodeReport::Requested = report {
@@ -136,7 +139,9 @@ impl<S: System> Simulated<'_, S> {
         }
         self.up()
             .into_iter()
-            .filter(|host| self.tracked[*host].lives.is_on_probation(self.now()))
+            .filter(|host| {
+                self.tracked[*host].lives.is_on_probation(self.now()) || self.is_unproven(HostIx(*host))
+            })
             .map(HostIx)
             .collect()
     }

@@ -6,6 +6,7 @@ use firedrill_world::{Instant, micros};
 
 use super::Simulated;
 use crate::running::drill::conductor::Conductor;
+use crate::running::drill::levers::Levers as _;
 use crate::running::drill::options::Phases;
 use crate::running::drill::traffic::Traffic;
 use crate::running::system::System;
@@ -28,7 +29,11 @@ pub(in crate::running::drill) fn record<S: System>(
     if let Some((broken, host)) = cluster.events.violation.as_mut().zip(culprit) {
         broken.nodes = vec![scenario.name_of(host).to_owned()];
     }
-    let work = cluster.client_work(&steps.firings, phases.drill_end);
+    let faults = cluster.fault_spans(&steps.firings, phases.drill_end);
+    let work = cluster.client_work(&faults, phases.drill_end);
+    let services = cluster.service_work(&faults);
+    let calm_until = cluster.first_fault.unwrap_or_else(|| cluster.now());
+    let usual_requests = if cluster.options.trace { cluster.exchanges.usual(calm_until) } else { Vec::new() };
     let history = cluster.traffic.as_mut().map(Traffic::take_history).unwrap_or_default();
     let down = cluster.missing().len() + cluster.lost_members().len();
     let mut passages = cluster.sim.take_traffic(Instant::FAR_FUTURE);
@@ -50,6 +55,8 @@ pub(in crate::running::drill) fn record<S: System>(
         history,
         down,
         work,
+        services,
+        usual_requests,
         passages,
         marks,
         events: cluster.events.kinds,

@@ -45,11 +45,65 @@ fn endangers_data(verb: &str) -> bool {
         || FaultVerb::common(verb).is_some_and(|fault| fault.is_called("power"))
 }
 
+/// When a fault had an effect.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct FaultSpan {
+    at: Instant,
+    pub(super) over_at: Instant,
+    /// Until when it can affect requests. A fault without an end, such as a reset or a clock step, also affects later ones.
+    affects_until: Instant,
+    /// Whether it only starts hosts that are down.
+    is_repair: bool,
+    endangers_data: bool,
+}
+
+impl FaultSpan {
+    fn overlaps(self, (first, last): (Instant, Instant)) -> bool {
+        !self.is_repair && first <= self.affects_until && last >= self.at
+    }
+
+    fn endangers(self, acknowledged_at: Instant) -> bool {
+        !self.is_repair && self.endangers_data && acknowledged_at <= self.at
+    }
+
+    /// Whether it meets the work between these two moments, or the data that came of it.
+    pub(super) fn meets(self, work: (Instant, Instant)) -> bool {
+        self.overlaps(work) || self.endangers(work.0)
+    }
+}
+
 impl<S: System> Simulated<'_, S> {
     /// `drill_end` is `None` if the run ended before its time limit.
+    fn end_of_faults(&self, drill_end: Option<Instant>) -> Instant {
+        drill_end.unwrap_or_else(|| self.now().after(Duration::from_micros(1)))
+    }
+
+    pub(super) fn fault_spans(&self, firings: &[Firing], drill_end: Option<Instant>) -> Vec<FaultSpan> {
+        let end = self.end_of_faults(drill_end);
+
+        let mut spans = Vec::new();
+        for Firing { step, at, .. } in firings.iter().filter(|firing| firing.acted) {
+            let step = &self.scenario.steps[step.0];
+            let verb = step.action.verb;
+            if !Faults::is_fault(verb.name) {
+                continue;
+            }
+
+            let until = step.lasts.map(|lasts| at.after(lasts));
+            spans.push(FaultSpan {
+                at: *at,
+                over_at: until.unwrap_or(if verb.lasts() { end } else { *at }),
+                affects_until: until.unwrap_or(end),
+                is_repair: step.action.args.targets().any(|target| *target == Target::DOWN),
+                endangers_data: endangers_data(verb.name),
+            });
+        }
+        spans
+    }
+
     pub(super) fn client_work(
         &mut self,
-        firings: &[Firing],
+        faults: &[FaultSpan],
         drill_end: Option<Instant>,
     ) -> Option<ClientWork> {
         S::linux()?;
@@ -65,7 +119,7 @@ impl<S: System> Simulated<'_, S> {
             return None;
         }
 
-        let end = drill_end.unwrap_or_else(|| self.now().after(Duration::from_micros(1)));
+        let end = self.end_of_faults(drill_end);
         let history = self.traffic.iter().flat_map(|traffic| traffic.history());
         let moments =
             history.map(|entry| entry.asked).chain(sent.iter().chain(served).copied()).filter(|at| *at < end);
@@ -73,29 +127,19 @@ impl<S: System> Simulated<'_, S> {
         let last = if *was_waiting || self.traffic.is_some() { Some(end) } else { moments.max() };
         let is_checked_later = !stack.checks.is_empty() || sent.last() >= Some(&end);
 
-        let mut is_met = false;
-        let mut faults_begin = end;
-        let mut faults_end = Instant::ZERO;
-        for Firing { step, at, .. } in firings.iter().filter(|firing| firing.acted) {
-            let step = &self.scenario.steps[step.0];
-            let verb = step.action.verb;
-            if !Faults::is_fault(verb.name) {
-                continue;
-            }
+        let meets_requests = |fault: &FaultSpan| first.zip(last).is_some_and(|work| fault.overlaps(work));
+        let meets_data = |fault: &FaultSpan| {
+            is_checked_later && served.first().is_some_and(|first| fault.endangers(*first))
+        };
 
-            let until = step.lasts.map(|lasts| at.after(lasts));
-            faults_begin = faults_begin.min(*at);
-            faults_end = faults_end.max(until.unwrap_or(if verb.lasts() { end } else { *at }));
-            if step.action.args.targets().any(|target| *target == Target::DOWN) {
-                continue;
-            }
+        // Clients that ask the wrong address would make any system look healthy. Those that only send datagrams expect no reply.
+        let has_failures = self.exchanges.hosts.iter().any(|host| host.failed > 0);
+        let is_in_vain =
+            self.resumes().is_some() && self.traffic.is_none() && served.is_empty() && has_failures;
+        let is_met = !is_in_vain && faults.iter().any(|fault| meets_requests(fault) || meets_data(fault));
 
-            // A fault without an end, such as a reset or a clock step, also affects later requests.
-            is_met |= first.is_some_and(|first| first <= until.unwrap_or(end)) && last >= Some(*at);
-            is_met |= endangers_data(verb.name)
-                && is_checked_later
-                && served.first().is_some_and(|first| first <= at);
-        }
+        let faults_begin = faults.iter().map(|fault| fault.at).fold(end, Instant::min);
+        let faults_end = faults.iter().map(|fault| fault.over_at).fold(Instant::ZERO, Instant::max);
 
         Some(ClientWork {
             is_met,

@@ -120,6 +120,7 @@ impl<S: System> Simulated<'_, S> {
         self.calls.keep(self.options.trace);
         self.sim.take_traffic(self.origin);
         self.requests = super::requests::Requests::default();
+        self.exchanges = super::exchanges::Exchanges::new(self.tracked.len());
         for tracked in &mut self.tracked {
             tracked.lives.begin_drill();
             tracked.work = super::work::Work::default();

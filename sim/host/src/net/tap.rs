@@ -1,0 +1,193 @@
+//! Follows the connections between this host and others, and reports their exchanges.
+//!
+//! Invariant: a tap only reads. A run is the same with and without it.
+
+use std::net::{IpAddr, Ipv4Addr};
+use std::sync::Arc;
+
+use firedrill::orchestrator::{self, Caller, ConnectionNumber, ExchangeId, Traffic};
+use firedrill_world::{Duration, HostIx, Instant};
+
+use super::Network;
+use super::tcp::Stream;
+use crate::protocols::{Decoder, Outcome, Progress, Protocol};
+
+/// Where the testbed's repetitions of a request come from. Its probes have another address, and are nobody's work.
+pub(crate) const REPEATER: Ipv4Addr = Ipv4Addr::new(10, 255, 0, 2);
+/// A longer request is not kept for a repetition.
+const REPEATABLE_BYTES_MAX: usize = 8 * 1024;
+
+/// A caller that closes sooner than this after its last bytes has said farewell, and has not waited for a reply.
+const WAITED_MIN: Duration = Duration::from_millis(10);
+
+/// One end of a connection.
+#[derive(Debug)]
+pub(super) enum Tap {
+    Server(Box<ServerTap>),
+    Caller(CallerTap),
+}
+
+/// The end that has connected. It decodes nothing, and only notices that no reply has come.
+#[derive(Debug)]
+pub(super) struct CallerTap {
+    server: HostIx,
+    received: u64,
+    /// Since when it has waited for the connection, or for a reply.
+    waits_since: Option<Instant>,
+    is_open: bool,
+    is_over: bool,
+}
+
+/// The end that has accepted.
+#[derive(Debug)]
+pub(super) struct ServerTap {
+    decoder: Decoder,
+    connection: ConnectionNumber,
+    caller: Caller,
+    port: u16,
+    /// How many bytes the decoder has had in each direction.
+    received: u64,
+    written: u64,
+    /// Empty between calls, and kept for its allocation.
+    progress: Vec<Progress>,
+}
+
+impl Network {
+    /// Who is at an address, if its requests are reported.
+    pub(super) fn caller_at(&self, address: IpAddr) -> Option<Caller> {
+        let address = address.to_canonical();
+        if !self.is_tapped || self.hosts.is_own(address) {
+            return None;
+        }
+        if address == REPEATER {
+            return Some(Caller::Testbed);
+        }
+
+        let host = self.hosts.all().iter().position(|(_, known)| *known == address)?;
+        Some(Caller::Host(HostIx(host)))
+    }
+}
+
+impl Tap {
+    pub(super) fn of_server(stream: &Stream, caller: Caller, port: u16) -> Self {
+        Self::Server(Box::new(ServerTap::new(stream, caller, port)))
+    }
+
+    pub(super) const fn of_caller(now: Instant, server: HostIx) -> Self {
+        Self::Caller(CallerTap {
+            server,
+            received: 0,
+            waits_since: Some(now),
+            is_open: false,
+            is_over: false,
+        })
+    }
+
+    /// Comes after each change of the stream.
+    pub(super) fn follow(&mut self, now: Instant, stream: &Stream, traffic: &mut Vec<Traffic>) {
+        match self {
+            Self::Server(tap) => tap.follow(stream, traffic),
+            Self::Caller(tap) => tap.follow(now, stream, traffic),
+        }
+    }
+
+    /// The stream has taken these bytes from the program.
+    pub(super) fn write(&mut self, now: Instant, bytes: &[u8], traffic: &mut Vec<Traffic>) {
+        match self {
+            Self::Server(tap) => tap.write(bytes, traffic),
+            Self::Caller(tap) => tap.waits_since = tap.waits_since.or(Some(now)),
+        }
+    }
+}
+
+impl CallerTap {
+    fn follow(&mut self, now: Instant, stream: &Stream, traffic: &mut Vec<Traffic>) {
+        if stream.arrived() > self.received || stream.has_opened() != self.is_open {
+            self.waits_since = None;
+        }
+        self.received = stream.arrived();
+        self.is_open = stream.has_opened();
+
+        if self.is_over || !(stream.has_failed() || stream.is_closed()) {
+            return;
+        }
+        self.is_over = true;
+
+        let is_broken = stream.error().is_some();
+        if is_broken && self.is_open {
+            traffic.push(Traffic::Broken(ConnectionNumber(stream.id()), self.received));
+        }
+
+        let is_cut_short = is_broken || stream.has_ended() && !stream.has_failed();
+        if self.waits_since.is_some_and(|since| is_cut_short || now.since(since) >= WAITED_MIN) {
+            traffic.push(Traffic::Failed(self.server));
+        }
+    }
+}
+
+impl ServerTap {
+    fn new(stream: &Stream, caller: Caller, port: u16) -> Self {
+        Self {
+            decoder: Decoder::default(),
+            connection: ConnectionNumber(stream.id()),
+            caller,
+            port,
+            received: 0,
+            written: 0,
+            progress: Vec::new(),
+        }
+    }
+
+    /// Takes in what has arrived, whether or not the program ever reads it, and notices the end of the connection.
+    fn follow(&mut self, stream: &Stream, traffic: &mut Vec<Traffic>) {
+        for bytes in stream.arrived_since(self.received).into_iter().filter(|bytes| !bytes.is_empty()) {
+            self.received += bytes.len() as u64;
+            self.decoder.request_bytes(bytes, &mut self.progress);
+            self.report(bytes, traffic);
+        }
+
+        if stream.is_shut() || stream.has_failed() {
+            self.decoder.close(&mut self.progress);
+            self.report(&[], traffic);
+        }
+    }
+
+    fn write(&mut self, bytes: &[u8], traffic: &mut Vec<Traffic>) {
+        self.written += bytes.len() as u64;
+        self.decoder.reply_bytes(bytes, &mut self.progress);
+        self.report(&[], traffic);
+    }
+
+    /// `arrived` are the bytes that have caused the progress.
+    fn report(&mut self, arrived: &[u8], traffic: &mut Vec<Traffic>) {
+        let is_whole_get = self.progress.len() == 1
+            && arrived.len() <= REPEATABLE_BYTES_MAX
+            && arrived.starts_with(b"GET ")
+            && arrived.ends_with(b"\r\n\r\n");
+
+        for progress in self.progress.drain(..) {
+            traffic.push(match progress {
+                Progress::Asked { number, request } => {
+                    let is_repeatable = is_whole_get && request.protocol == Protocol::Http;
+                    let request = orchestrator::Request {
+                        caller: self.caller,
+                        port: self.port,
+                        kind: (request.protocol != Protocol::Bytes).then_some(request.kind),
+                        may_block: request.may_block,
+                        repeatable: is_repeatable.then(|| Arc::from(arrived)),
+                    };
+                    Traffic::Asked(ExchangeId(self.connection, number), request)
+                }
+                Progress::Ended { number, outcome } => {
+                    let outcome = match outcome {
+                        Outcome::Success => orchestrator::Outcome::Success,
+                        Outcome::Rejected => orchestrator::Outcome::Rejected,
+                        Outcome::ServerError => orchestrator::Outcome::ServerError,
+                        Outcome::Unanswered => orchestrator::Outcome::Unanswered,
+                    };
+                    Traffic::Ended(ExchangeId(self.connection, number), outcome, self.written)
+                }
+            });
+        }
+    }
+}

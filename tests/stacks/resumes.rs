@@ -1,0 +1,172 @@
+//! After the faults, each service has to answer again what it answered in the survey.
+
+use serde_json::Value;
+
+use super::situations::cells;
+use super::{IDLE, Stack, assert_has, has_python, lines};
+
+const PYTHON: &str = "python3 -S resumes.py";
+const RESUMES: &str = "[resumes]\n'app:8000' = ['POST /orders/*', 'GET /orders/*', 'GET /health']\n'store:8000' = ['POST /orders/*']\n";
+/// Keeps the drills that fail short.
+const SOON: &str = "[liveness]\nsettle_within = '8s'\n";
+const CRASH: &str = "[[step]]\nat = '1200ms'\nkill = 'store'\nfor = '2s'\n";
+
+/// Each argument is a function of `resumes.py`, with its defects. `more` begins with further keys of the store.
+fn shop(store: &str, app: &str, client: &str, more: &str) -> Stack {
+    let service = |name, role| format!("[service.{name}]\nprogram = '{PYTHON} {role}'\nready.port = 8000\n");
+    let client = format!("[client.buyer]\nprogram = '{PYTHON} {client}'\n");
+
+    let text = format!("{client}{}{}{more}", service("app", app), service("store", store));
+    Stack::new(&text).with("resumes.py", include_str!("resumes.py"))
+}
+
+fn after_a_crash(store: &str, app: &str, client: &str, exit_code: i32) -> Value {
+    shop(store, app, client, &format!("{SOON}{RESUMES}{CRASH}")).run(exit_code)
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn a_service_that_only_hangs_or_fails_one_kind_of_request_is_blamed() {
+    if !has_python() {
+        return;
+    }
+
+    let correct = after_a_crash("store", "app", "load", 0);
+    assert_has(&correct["basis"]["checked"], "resumes");
+    after_a_crash("store", "app rejects", "load", 0);
+
+    // Its health check still succeeds.
+    let failing = after_a_crash("store", "app gives-up", "load", 3);
+    assert_has(&failing["violation"]["fact"], "app answers `POST /orders/*` only with server errors; buyer");
+
+    let hanging = after_a_crash("store", "app hangs", "load", 3);
+    assert_has(&hanging["violation"]["fact"], "app does not answer `");
+
+    let without_the_key = shop("store", "app hangs", "load", CRASH).run(0);
+    assert!(!without_the_key["basis"]["checked"].to_string().contains("resumes"));
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn the_deepest_service_that_fails_is_named() {
+    if has_python() {
+        let run = after_a_crash("store breaks", "app", "load", 3);
+        assert_has(
+            &run["violation"]["fact"],
+            "store answers `POST /orders/*` only with server errors; app has asked",
+        );
+    }
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn a_get_is_repeated_with_its_headers_once_the_clients_have_ended() {
+    if has_python() {
+        assert_has(&after_a_crash("store", "app", "browse", 0)["basis"]["checked"], "resumes");
+
+        let run = after_a_crash("store", "app gives-up", "browse", 3);
+        assert_has(
+            &run["violation"]["fact"],
+            "app answers `GET /orders/*` only with server errors; firedrill has asked",
+        );
+    }
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn a_dependency_may_take_minutes_and_its_cell_shows_that() {
+    if !has_python() {
+        return;
+    }
+
+    let stack = shop("store loads", "app", "load", "dependency = true\n[fuzz]\ntargets = ['store']\n");
+    let (code, text, _) = stack.call("fuzz stack.toml --faults stop --seeds 0..3 --shrink-for 0s");
+    assert_eq!(code, 0, "{text}");
+    assert_has(&text.into(), "after 4 MINUTES)");
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn a_campaign_needs_no_check_to_find_it_and_its_finding_is_stale_once_nobody_asks() {
+    if !has_python() {
+        return;
+    }
+
+    let stack = shop("store", "app gives-up", "load", &format!("{SOON}[fuzz]\ntargets = ['store']\n"));
+    let report = stack.json("fuzz stack.toml --faults stop --seeds 0..3 --fail-fast --shrink-for 0s", 3);
+    let found = &report["failures"][0]["found"];
+    assert_has(
+        &report["failures"][0]["identity"],
+        "resumes on app: answers POST orders only with server errors",
+    );
+    assert_has(&found["scenario"], "\"app:8000\" = [");
+
+    // Two seeds are enough for this.
+    let finding = stack.read(&format!("findings/{}.toml", found["name"].as_str().unwrap()));
+    let stack = stack.with("finding.toml", &finding.replace("\nseeds = ", "\nseeds = 2 # instead of "));
+    let run = "run finding.toml";
+    stack.json(run, 3);
+
+    let fixed = stack.read("stack.toml").replace(" gives-up", "");
+    let stack = stack.with("stack.toml", &fixed);
+    stack.json(run, 0);
+
+    let bypassed = stack.read("resumes.py").replace("ask(\"app\"", "ask(\"store\"");
+    let (code, text, _) = stack.with("resumes.py", &bypassed).call(run);
+    assert_eq!(code, 4, "{text}");
+    assert_has(&text.into(), "nobody asks app after the faults");
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn a_service_without_work_is_not_judged() {
+    if !has_python() {
+        return;
+    }
+
+    let stack = shop(
+        "store",
+        "app",
+        "load",
+        &format!("[service.unused]\n{IDLE}\n[fuzz]\ntargets = ['store', 'unused']\n"),
+    );
+    let report = stack.json("fuzz stack.toml --faults stop --seeds 0..5", 0);
+    assert_eq!(cells(&report, "survived"), ["store deploy"]);
+    assert_eq!(cells(&report, "not_judged"), ["unused deploy"]);
+    assert_eq!(cells(&report, "failed_requests"), ["store deploy"]);
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn the_timeline_names_a_request_whose_reply_was_lost() {
+    if has_python() {
+        let reset = "[[step]]\nwhen = { call = 'answer', on = 'store', from = '2s' }\nreset = 'app'\n";
+        let run = shop("store", "app", "load", reset).run(0);
+        assert_eq!(lines(&run, "was lost"), ["2 app the reply to `POST /orders/*` was lost"]);
+    }
+}
+
+#[test]
+fn a_restarted_program_without_requests_is_watched_until_a_slow_crash_loop_shows() {
+    let worker = "sh -c 'if [ -e lock ]; then sleep 30; exit 1; fi; touch lock; sync; exec sleep 1000'";
+    let drill = |resumes| {
+        let step = "step = [{ at = '2s', restart = 'worker' }]";
+        Stack::new(&format!(
+            "{step}\n{resumes}[service.worker]\nprogram = \"{worker}\"\nrestart = 'on-failure'"
+        ))
+    };
+
+    assert_has(&drill("[resumes]\n").run(3)["violation"]["fact"], "worker is crash-looping");
+    drill("").run(0);
+}
+
+#[test]
+fn the_keys_of_resumes_are_services_with_ports() {
+    for (key, problem) in [("app", "`app` is not a service and a port"), ("'ap:80'", "did you mean `app`?")] {
+        let stack = Stack::new(&format!("[service.app]\n{IDLE}\n[resumes]\n{key} = ['bytes']"));
+        let (code, _, errors) = stack.call("run stack.toml");
+
+        assert_eq!(code, 2);
+        assert_has(&errors.into(), problem);
+    }
+}
