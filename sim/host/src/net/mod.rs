@@ -414,7 +414,7 @@ impl Network {
             self.loopback.push_back(packet)
         } else {
             if self.is_tapped && matches!(packet.body, packet::Body::Datagram(..)) {
-                self.traffic.push(Traffic::Datagram);
+                self.traffic.push(Traffic::Datagram(self.host_at(packet.to.ip())));
             }
             self.outgoing.push(packet)
         }

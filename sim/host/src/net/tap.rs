@@ -63,8 +63,11 @@ impl Network {
             return Some(Caller::Testbed);
         }
 
-        let host = self.hosts.all().iter().position(|(_, known)| *known == address)?;
-        Some(Caller::Host(HostIx(host)))
+        self.host_at(address).map(Caller::Host)
+    }
+
+    pub(super) fn host_at(&self, address: IpAddr) -> Option<HostIx> {
+        self.hosts.all().iter().position(|(_, known)| *known == address.to_canonical()).map(HostIx)
     }
 }
 

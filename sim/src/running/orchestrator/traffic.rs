@@ -17,8 +17,8 @@ pub enum Traffic {
     Broken(ConnectionNumber, u64),
     /// A request of this node to that host, or its attempt to connect, has ended without a reply.
     Failed(HostIx),
-    /// The node has sent a datagram to another host.
-    Datagram,
+    /// The node has sent a datagram to that host, or to a group.
+    Datagram(Option<HostIx>),
 }
 
 /// The number that both ends of a connection know it by.

@@ -49,7 +49,7 @@ impl LostReplies {
                 self.broken.insert(connection, received);
                 self.take_lost(connection)
             }
-            Traffic::Refused(..) | Traffic::Failed(_) | Traffic::Datagram => Vec::new(),
+            Traffic::Refused(..) | Traffic::Failed(_) | Traffic::Datagram(_) => Vec::new(),
         }
     }
 

@@ -66,7 +66,7 @@ impl<'s, S: System> Simulated<'s, S> {
                 self.exchanges.ended(now, (host, *id), *outcome, self.first_fault)
             }
             Traffic::Refused(caller, port) => self.exchanges.refused(now, stack, host, *caller, *port),
-            Traffic::Datagram => self.exchanges.note_work(now, host, Caller::Host(host)),
+            Traffic::Datagram(to) => self.exchanges.note_work(now, to.unwrap_or(host), Caller::Host(host)),
             Traffic::Failed(server) => self.exchanges.hosts[server.0].failed += 1,
             Traffic::Broken(..) => {}
         }
