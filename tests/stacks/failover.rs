@@ -116,19 +116,99 @@ fn redis_can_be_read_only() {
     }
 }
 
+/// Sends the same requests to `db` in a read-only period, and to a service that is a replica of `db`. `more` sets that one up.
+/// `client` sends its standard input to the host in `$1`. Returns the output, which has to be the same for both.
+fn as_on_a_replica(name: &str, more: &str, client: &str, requests: &str) -> String {
+    let stack = Stack::new(&format!(
+        "client.app.program = 'sh compare'\nstep = [{{ at = '1s', read_only = 'db', for = '3s' }}]\n[service.db]\nuse = '{name}'\n{more}"
+    ));
+    let script = format!(
+        "ask() {{ {client} <requests 2>&1; }}\nsleep 3; ask db >ours; ask replica >real\nsed 's/^/= /' ours; diff ours real"
+    );
+
+    let run = stack.with("compare", &script).with("requests", requests).run(0);
+    lines(&run, "= ").join("\n")
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn read_only_redis_answers_as_a_replica_does() {
+    if !works("redis-server --version") {
+        return;
+    }
+
+    let replica = "[service.replica]\nprogram = 'redis-server --replicaof db 6379 --protected-mode no'\ndepends_on = ['db']";
+    let requests = "set a 1\nget a\nmulti\nincr a\nexec\neval \"return redis.pcall('del','a')\" 0\npublish news 1\nblpop jobs 1\nwait 0 1\n";
+    assert_has(&as_on_a_replica("redis", replica, "redis-cli -h $1", requests).into(), "READONLY");
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn read_only_postgresql_answers_as_a_standby_does() {
+    if !works("psql --version") {
+        return;
+    }
+
+    let replica = "bootstrap = \"psql -qc 'create table t (n serial)'\"
+setup = \"initdb -U postgres -A trust --no-sync >/dev/null; printf 'host %s all all trust\\\\n' all replication >>$PGDATA/pg_hba.conf\"
+[service.replica]\nuse = 'postgresql'\ndepends_on = ['db']\nsetup = 'pg_basebackup -h db -D $PGDATA -R -c fast --no-sync'";
+    let requests = "insert into t default values;\nbegin read write;\nrollback;\nset default_transaction_read_only = off;
+insert into t default values;\nselect pg_is_in_recovery();\nshow in_hot_standby;\nlisten news;\nselect count(*) from t;\n";
+
+    let answers =
+        as_on_a_replica("postgresql", replica, "psql -h $1 -U postgres -v VERBOSITY=sqlstate", requests);
+    assert_has(&answers.into(), "0A000");
+}
+
+#[test]
+#[ignore = "slow"]
+fn read_only_mariadb_answers_as_a_replica_does() {
+    let replica = "bootstrap = \"mariadb --no-defaults -h 127.0.0.1 -u app app -e 'create table t (n int)'\"
+[service.replica]\nuse = 'mariadb'\nbootstrap = \"\"\"mariadb --no-defaults -S /srv/mariadb/socket -u root app -e 'create table t (n int);
+set global read_only = 1; revoke super, read_only admin on *.* from app'\"\"\"";
+    let requests = "insert into t values (1);\nstart transaction read write;\ninsert into t values (1);\nrollback;
+set session transaction read write;\ninsert into t values (1);\nselect @@read_only, @@tx_read_only;\nselect count(*) from t;\n";
+
+    assert_has(
+        &as_on_a_replica("mariadb", replica, "mariadb --no-defaults -h $1 -u app --force app", requests)
+            .into(),
+        "1290",
+    );
+}
+
+/// A session that begins during the period goes on to see new rows, and still cannot write.
+fn assert_keeps_its_sessions_on_the_replica(name: &str, client: &str, begin: &str) {
+    let script = format!(
+        "sql() {{ {client} 2>&1; }}
+echo 'create table t (n int);' | sql; sleep 2
+{{ sleep 2.5; echo '{begin}; insert into t values (100); commit; select 1000 + sum(n) from t;'; }} | sql | sed 's/^/= /' &
+sleep 2; echo 'insert into t values (7);' | sql; wait"
+    );
+    let stack = Stack::new(&format!(
+        "service.db.use = '{name}'\nclient.app.program = 'sh app'\nstep = [{{ at = '1s', read_only = 'db', for = '2s' }}]"
+    ));
+    let run = stack.with("app", &script).run(0);
+    assert_eq!(lines(&run, "1007").len(), 1, "{:?}", lines(&run, ""));
+}
+
 #[test]
 #[ignore = "slow"]
 fn sql_databases_can_be_read_only() {
+    let psql = "psql -h db -U postgres";
     assert_is_read_only_for_a_while(
         "postgresql",
-        "psql -h db -U postgres -c 'create table t ()'",
+        &format!("{psql} -c 'create table t ()'"),
         "read-only transaction",
     );
+    assert_keeps_its_sessions_on_the_replica("postgresql", psql, "begin read write");
+
+    let mariadb = "mariadb --no-defaults -h db -u app --force app";
     assert_is_read_only_for_a_while(
         "mariadb",
-        "mariadb -h db -u app app -e 'create table t (n int)'",
-        "READ ONLY transaction",
+        &format!("{mariadb} -e 'create table t (n int)'"),
+        "--read-only option",
     );
+    assert_keeps_its_sessions_on_the_replica("mariadb", mariadb, "start transaction read write");
 }
 
 #[test]

@@ -27,6 +27,7 @@ mod shorthand;
 mod situations;
 mod suspects;
 mod volumes;
+mod witnesses;
 mod work;
 
 use std::fs;

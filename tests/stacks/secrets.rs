@@ -149,3 +149,16 @@ fn saved_output_is_masked_by_the_files_and_names_that_can_be_found() {
 
     assert_has(&stack.run(0)["timeline"], "*** *** public-value");
 }
+
+#[test]
+fn a_project_without_compose_has_its_variable_files_masked_too() {
+    let program = r#"program = "sh -c '. ./.env; echo connects to $URL as everybody; sleep 1; exit 1'""#;
+
+    for form in [format!("[service.web]\n{program}"), format!("nodes.count = 1\n[config]\n{program}")] {
+        let stack = Stack::new(&form).with(".env", "URL=db://everybody:zqxpassword@db\n");
+        let (_, out, err) = stack.call("run stack.toml --format json");
+
+        assert_masked("the run", &(out.clone() + &err));
+        assert_has(&out.into(), "connects to *** as everybody");
+    }
+}

@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 
 use super::compose::{service, stack, volume};
 use super::images::{has_busybox, printed};
+use super::situations::edited;
 use super::{Stack, assert_has, has_python};
 
 /// `a` has the volume at /x, and `b` at /deep/y. Their scripts start with the drill.
@@ -44,19 +45,43 @@ fn bind(source: &str, target: &str) -> Value {
     json!({ "type": "bind", "source": source, "target": target })
 }
 
+/// `a` writes a file, renames it, and runs `after`. At each of its starts, `b` prints the size of that file.
+fn after_a_power_loss(after: &str, steps: &str) -> Value {
+    let writer = format!(
+        "test -e /began || {{ touch /began; sync; mkdir d; echo one >d/new; mv d/new d/done; {after}; }}"
+    );
+    let reader = "sleep 0.1; echo = $(test -e d/done && wc -c <d/done || echo nothing)";
+    let mut stack = pair(&writer, reader, &format!("[config]\npower_loss = 'lost'\n{steps}"));
+    stack = edited(stack, "time_limit = '5s'", "time_limit = '60s'");
+    stack.run(0)
+}
+
 #[test]
-fn a_power_loss_of_every_container_loses_nothing_in_their_volume() {
+fn a_volume_loses_unsynced_writes_only_if_every_container_loses_power() {
     if !has_busybox() {
         return;
     }
 
-    let writer = "test -e done || { echo = writes; mkdir d; echo one >d/new; mv d/new done; }";
-    let reader = "sleep 0.1; echo = $(cat done); cd -P d/../..; echo = $PWD $(ls)";
-    let run =
-        pair(writer, reader, "[config]\npower_loss = 'lost'\n[[step]]\nat = '1s'\nrestart = ['a', 'b']")
-            .run(0);
+    let restart = |hosts: &str, at: &str| format!("[[step]]\nat = '{at}'\nrestart = {hosts}\n");
+    let both = restart("['a', 'b']", "1s");
+    let is_spared = |run: &Value| run["basis"].to_string().contains("kept its unsynced writes");
 
-    assert_eq!(printed(&run), ["0 a writes", "0 b one", "0 b /deep y", "2 b one", "2 b /deep y"]);
+    let lost = after_a_power_loss("true", &both);
+    assert_eq!(printed(&lost), ["0 b 4", "2 b nothing"]);
+    assert!(!is_spared(&lost));
+
+    let in_turn = after_a_power_loss("true", &(restart("'a'", "1s") + &restart("'b'", "2s")));
+    assert_eq!(printed(&in_turn), ["0 b 4", "3 b 4"]);
+    assert!(is_spared(&in_turn));
+
+    let written_back = after_a_power_loss("true", &restart("['a', 'b']", "50s"));
+    assert_eq!(printed(&written_back), ["0 b 4", "51 b 4"]);
+
+    for (sync, found) in
+        [("sync", "2 b 4"), ("sync d/done d", "2 b 4"), ("sync d", "2 b 0"), ("sync d/done", "2 b nothing")]
+    {
+        assert_eq!(printed(&after_a_power_loss(sync, &both))[1], found, "{sync}");
+    }
 }
 
 #[test]

@@ -8,6 +8,7 @@ use super::results::markdown_cell;
 use super::terminal::style::{BAD, FAINT, GOOD, STRONG, paint};
 use super::terminal::wrap::{hanging, padded, width};
 use crate::analysis::campaign::{Counts, KeptDrill, Standing, Survival};
+use crate::running::fuzz::describe_situation;
 
 const TITLE: &str = "What the system survived";
 /// Stands for a situation that does not concern a service.
@@ -31,6 +32,7 @@ pub(crate) struct SurvivalTable {
 #[derive(Serialize)]
 struct Row {
     situation: String,
+    about: Option<&'static str>,
     /// One for each service.
     entries: Vec<Option<Entry>>,
 }
@@ -78,7 +80,7 @@ impl Entry {
             Standing::Survived => format!("survived {judged}{}", cost(counts)),
             Standing::Failed => format!("FAILED {} of {judged}", counts.failed),
             Standing::Known => format!("known {} of {judged}", counts.known),
-            Standing::NotJudged => "not judged".to_owned(),
+            Standing::NotJudged => format!("not judged{}", cost(counts)),
             Standing::NotTried => "not tried".to_owned(),
         };
         let is_slow = counts.standing() == Standing::Survived && counts.resumed_after_us > Some(SLOW_US);
@@ -127,7 +129,11 @@ impl SurvivalTable {
             if rows.iter().all(|row| row.situation != cell.situation) {
                 let entries =
                     services.iter().map(|service| entry(survival, service, &cell.situation)).collect();
-                rows.push(Row { situation: cell.situation.clone(), entries });
+                rows.push(Row {
+                    situation: cell.situation.clone(),
+                    about: describe_situation(&cell.situation),
+                    entries,
+                });
             }
 
             let name = format!("{} ({})", cell.situation, cell.service);
@@ -197,7 +203,7 @@ impl SurvivalTable {
             let names: String = services.iter().map(|service| padded(service, column)).collect();
             writeln!(f, "\n  {}", paint(STRONG, format!("{TITLE:first$}{}", names.trim_end())))?;
 
-            for Row { situation, entries } in &self.rows {
+            for Row { situation, entries, .. } in &self.rows {
                 let shown = entries.iter().skip(block * per_block).take(per_block);
                 let line: String = shown
                     .map(|entry| {
@@ -234,7 +240,7 @@ impl SurvivalTable {
             "---|".repeat(names.len())
         );
 
-        for Row { situation, entries } in &self.rows {
+        for Row { situation, entries, .. } in &self.rows {
             let entries: Vec<String> = entries
                 .iter()
                 .map(|entry| entry.as_ref().map_or(NOT_APPLICABLE.to_owned(), Entry::markdown))

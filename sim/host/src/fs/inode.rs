@@ -183,7 +183,7 @@ impl Inode {
 
     /// Whether a power loss can take its changes back.
     pub(super) const fn is_journaled(&self) -> bool {
-        !self.is_volatile && self.volume.is_none()
+        !self.is_volatile
     }
 
     /// `st_dev`: nothing can be renamed or linked from one device to another.

@@ -9,6 +9,7 @@ mod ext4;
 mod failure;
 mod loss;
 mod sectors;
+mod volumes;
 mod writeback;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -17,6 +18,7 @@ use std::ops::Range;
 pub(crate) use self::ext4::Scope;
 use self::ext4::{Commits, DelayedAllocation};
 pub(crate) use self::loss::{Fate, Loss, Lost, LostKind, Promises, Protection};
+pub(super) use self::volumes::{VolumeJournal, VolumeJournals};
 use self::writeback::Timers;
 use super::data::Pages;
 use super::{FileSystem, Ino, Name, Pin};
@@ -56,15 +58,6 @@ impl Sync {
         match self {
             Self::File { began, .. } | Self::Directory(_, began) | Self::Everything(began) => *began,
             Self::Parts(parts) => parts.first().map_or(0, |part| part.began),
-        }
-    }
-
-    /// Up to where it makes ext4 commit its journal.
-    fn commits(&self) -> Moment {
-        match self {
-            Self::File { commits, .. } => *commits,
-            Self::Parts(parts) => parts.iter().map(|part| part.commits).max().unwrap_or(0),
-            Self::Directory(_, began) | Self::Everything(began) => *began,
         }
     }
 }
@@ -225,6 +218,18 @@ impl Journal {
         while self.names.pop_front_if(|change| change.moment < until).is_some() {}
     }
 
+    fn keep_everything(&mut self, until: Moment) {
+        self.commit(until);
+        self.keep_files(until);
+        self.keep_names(until);
+    }
+
+    /// Returns the postponed syncs that the disk has to do now.
+    fn hold_back(&mut self, is_held_back: bool) -> Vec<Sync> {
+        self.is_held_back = is_held_back;
+        if is_held_back { Vec::new() } else { std::mem::take(&mut self.postponed) }
+    }
+
     /// Makes the changes of a directory durable, those that made its `lineage`, and what they build on.
     fn keep_directory(&mut self, lineage: &[Ino], until: Moment) {
         let (mut needed, mut needs_all) = (BTreeSet::from([lineage[0]]), false);
@@ -267,12 +272,14 @@ impl FileSystem {
         linked: Option<Ino>,
         told: String,
     ) {
-        let (moment, (first, last)) = (self.journal.tick(), (&entries[0], &entries[entries.len() - 1]));
+        let first = &entries[0];
+        let last = &entries[entries.len() - 1];
         let is_directory = |pin: &Option<Pin>| pin.as_ref().is_some_and(|pin| self[pin.ino()].is_directory());
         let moves_directory = first.0 != last.0 && (is_directory(&first.2) || is_directory(&last.2));
         let creates = entries.len() == 1 && linked.is_some_and(|ino| self[ino].links == 1);
 
-        let journal = &mut self.journal;
+        let journal = self.journal_for_change(first.0);
+        let moment = journal.tick();
         if let Some(file) = linked.filter(|_| last.2.is_some()).and_then(|ino| journal.files.get_mut(&ino)) {
             file.allocation.note_replacement(moment, journal.timers.now);
         }
@@ -329,24 +336,27 @@ impl FileSystem {
         let fills_block = self.data(ino).is_some_and(|data| !data.has_written(&written));
         let ends_in_hole = fills_block && self.allocated_from(ino, written.end - 1) == 0;
 
-        let moment = self.journal.tick();
+        let moment = self.journal_for_change(ino).tick();
         let pages = change(self);
         let change = Change { moment, at: stamp(), written, length, real_length, bytes, pages, fills_block };
-        self.journal.note(ino, change, ends_in_hole);
+        self.journal_of(ino).note(ino, change, ends_in_hole);
     }
 
     /// A page of a view has become dirty.
     pub(crate) fn mark_dirty_in_memory(&mut self, ino: Ino) {
         (self[ino].mtime, self[ino].ctime) = (self.now, self.now);
         if self[ino].is_journaled() {
-            self.journal.dirty_in_memory.insert(ino);
-            self.journal.tick();
+            let journal = self.journal_for_change(ino);
+            journal.dirty_in_memory.insert(ino);
+            journal.tick();
         }
     }
 
     /// The files whose views have to be written back before everything is synced.
     pub(crate) fn take_dirty_in_memory(&mut self) -> Vec<Pin> {
-        std::mem::take(&mut self.journal.dirty_in_memory).into_iter().map(|ino| self[ino].pin()).collect()
+        let mut dirty = BTreeSet::new();
+        self.for_each_journal(|journal| dirty.append(&mut journal.dirty_in_memory));
+        dirty.into_iter().map(|ino| self[ino].pin()).collect()
     }
 
     /// What `fsync` of an inode has to wait for; `None` if that is durable already.
@@ -355,19 +365,23 @@ impl FileSystem {
             return None;
         }
 
-        let began = self.journal.next;
-        let (sync, is_needed) = if self[ino].is_directory() {
-            (Sync::Directory(ino, began), !self.journal.names.is_empty())
-        } else {
-            let commits = self.journal.commit_needed_by(ino, &(0..u64::MAX), scope);
-            (Sync::File { ino, began, commits }, self.journal.files.contains_key(&ino))
-        };
+        let is_directory = self[ino].is_directory();
+        let journal = self.journal_of(ino);
+        let began = journal.next;
+        let commits = if is_directory { began } else { journal.commit_needed_by(ino, &(0..u64::MAX), scope) };
+
+        if is_directory && !journal.names.is_empty() {
+            return Some(Sync::Directory(ino, began));
+        }
+        if !is_directory && journal.files.contains_key(&ino) {
+            return Some(Sync::File { ino, began, commits });
+        }
 
         // It may still commit the journal: an empty file has nothing to sync but its name.
-        if !is_needed && !self.journal.is_held_back {
-            self.journal.commit(sync.commits());
+        if !journal.is_held_back {
+            journal.commit(commits);
         }
-        is_needed.then_some(sync)
+        None
     }
 
     pub(crate) const fn begin_sync_of_everything(&self) -> Sync {
@@ -376,19 +390,16 @@ impl FileSystem {
 
     /// The parts of a range that are not durable.
     pub(crate) fn unsynced_parts(&mut self, ino: Ino, range: Range<u64>, scope: Scope) -> Vec<Part> {
-        let commits = self.journal.commit_needed_by(ino, &range, scope);
+        let end = range.end.min(self.length(ino));
+        let journal = self.journal_of(ino);
+        let began = journal.next;
+        let commits = journal.commit_needed_by(ino, &range, scope);
         let mut dirty = crate::mm::ranges::Ranges::default();
-        for change in self.journal.files.get(&ino).into_iter().flat_map(|file| &file.changes) {
+        for change in journal.files.get(&ino).into_iter().flat_map(|file| &file.changes) {
             dirty.insert(change.written.start.max(range.start)..change.written.end.min(range.end));
         }
         // Where the file has grown, its length has to last too.
-        let (began, end) = (self.journal.next, range.end.min(self.length(ino)));
-        if self
-            .journal
-            .files
-            .get(&ino)
-            .is_some_and(|file| file.changes.iter().any(|change| change.length < end))
-        {
+        if journal.files.get(&ino).is_some_and(|file| file.changes.iter().any(|change| change.length < end)) {
             dirty.insert(range.start.max(end - 1)..end);
         }
         let part = |at: Range<u64>| Part {
@@ -403,32 +414,60 @@ impl FileSystem {
 
     /// The disk has done a sync.
     pub(crate) fn end_sync(&mut self, sync: Sync) {
-        self.journal.commit(sync.commits());
         match sync {
-            Sync::File { ino, began, .. } => self.journal.keep_file(ino, began),
-            Sync::Parts(parts) => parts.into_iter().for_each(|part| self.journal.keep_part(part)),
+            Sync::File { ino, began, commits } => {
+                let journal = self.journal_of(ino);
+                journal.commit(commits);
+                journal.keep_file(ino, began);
+            }
+            Sync::Parts(parts) => {
+                for part in parts {
+                    let journal = self.journal_of(part.ino);
+                    journal.commit(part.commits);
+                    journal.keep_part(part);
+                }
+            }
             Sync::Directory(ino, began) => {
-                let parent = |ino: &Ino| (*ino != Self::ROOT && !ino.is_shared()).then(|| self[*ino].parent);
+                // The way up ends at the root of the disk or of the volume.
+                let parent = |child: &Ino| {
+                    let parent = self[*child].parent;
+                    (*child != Self::ROOT && parent.is_shared() == ino.is_shared()).then_some(parent)
+                };
                 let lineage: Vec<Ino> = std::iter::successors(Some(ino), parent).collect();
-                self.journal.keep_directory(&lineage, began);
+
+                let journal = self.journal_of(ino);
+                journal.commit(began);
+                journal.keep_directory(&lineage, began);
             }
             Sync::Everything(began) => {
-                self.journal.keep_files(began);
-                self.journal.keep_names(began);
+                self.journal.keep_everything(began);
+
+                // A volume counts its own moments, so it also keeps what has come since the sync began.
+                self.for_each_volume_journal(|journal| {
+                    if !journal.is_held_back {
+                        journal.keep_everything(journal.next);
+                    }
+                });
             }
         }
     }
 
     /// The disk has reported a sync, and does it when it no longer [holds back](Self::hold_back).
     pub(crate) fn postpone_sync(&mut self, sync: Sync) {
-        self.journal.postponed.push(sync);
+        // One `msync` can cover files on the disk and on a volume.
+        let syncs = if let Sync::Parts(parts) = sync {
+            parts.into_iter().map(|part| Sync::Parts(vec![part])).collect()
+        } else {
+            vec![sync]
+        };
+        for sync in syncs {
+            self.journal_of(sync.ino().unwrap_or(Self::ROOT)).postponed.push(sync);
+        }
     }
 
     pub(crate) fn hold_back(&mut self, is_held_back: bool) {
-        self.journal.is_held_back = is_held_back;
-        if !is_held_back {
-            std::mem::take(&mut self.journal.postponed).into_iter().for_each(|sync| self.end_sync(sync));
-        }
+        self.hold_back_volumes(is_held_back);
+        self.journal.hold_back(is_held_back).into_iter().for_each(|sync| self.end_sync(sync));
     }
 
     pub(super) fn make_durable(&mut self, ino: Ino) {

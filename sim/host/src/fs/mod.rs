@@ -199,8 +199,12 @@ impl FileSystem {
             if let Body::File(data) = &inode.body {
                 self.used -= data.allocated.size().cast_signed();
             }
-            self.journal.forget(*ino);
+            let volume = inode.volume;
             *slot = None;
+            match volume.zip(self.volumes.as_mut()) {
+                Some((volume, volumes)) => volumes.journals.forget(volume, *ino),
+                None => self.journal.forget(*ino),
+            }
             false
         });
         self.orphans_kept = self.orphans.len();

@@ -1,6 +1,6 @@
 //! Volumes that several containers mount, as on one Docker host.
 //!
-//! Their inodes belong to the run and not to a disk, so they have no journal, and a power loss takes nothing back. Only one host runs at
+//! Their inodes belong to the run and not to a disk, and each volume has its own journal. Only one host runs at
 //! a time, and it [attaches](FileSystem::attach_volumes) them to its file system for that long.
 //!
 //! Invariant: a shared directory has only shared entries. What one container mounts inside it is in that container's
@@ -15,6 +15,7 @@ use std::sync::Arc;
 use firedrill_image::{Image, Kind, NodeId};
 
 use super::base::age;
+use super::journal::{VolumeJournal, VolumeJournals};
 use super::locks::Locks;
 use super::lower::inode_of;
 use super::{Body, Directory, Event, FileSystem, Ino, Inode};
@@ -31,6 +32,7 @@ pub(crate) struct Volumes {
     pub(super) inodes: Vec<Option<Box<Inode>>>,
     pub(super) last_number: u64,
     roots: BTreeMap<Volume, Ino>,
+    pub(super) journals: VolumeJournals,
     /// The directories that have received the files of an image.
     populated: BTreeSet<Ino>,
     /// The running kernels, by the index of their host.
@@ -42,6 +44,7 @@ pub(crate) struct Volumes {
 /// What one kernel shows to the others, and what they leave for it.
 #[derive(Default)]
 pub(crate) struct KernelState {
+    pub(crate) has_processes: bool,
     pub(crate) locks: Locks,
     /// For each process that waits for a record lock, the host and the process that hold it.
     pub(crate) blocked_by: BTreeMap<Pid, (usize, Pid)>,
@@ -60,6 +63,18 @@ impl Volumes {
     /// A new run begins on this thread.
     pub(crate) fn reset() {
         DETACHED.take();
+    }
+
+    /// Makes the writes of the set-up durable, also those of hosts that have ended.
+    pub(crate) fn end_setup() {
+        DETACHED
+            .with_borrow_mut(|volumes| volumes.iter_mut().for_each(|volumes| volumes.journals.end_setup()));
+    }
+
+    /// The other hosts that mount a volume which this one has changed since the set-up.
+    pub(crate) fn sharers_of(writer: usize) -> BTreeSet<usize> {
+        let sharers = DETACHED.with_borrow(|volumes| Some(volumes.as_ref()?.journals.sharers_of(writer)));
+        sharers.unwrap_or_default()
     }
 
     pub(crate) fn take_hosts_to_wake() -> BTreeSet<usize> {
@@ -100,6 +115,9 @@ impl FileSystem {
             None => self.create_volume(&mount.volume)?,
         };
 
+        let number = self[ino].volume?;
+        self.volumes.as_mut()?.journals.all[number as usize].mounted_by.extend(self.sharing_host);
+
         if mount.volume == Volume::Machine {
             self.temporary.show_target(Path::new("/"), mount.subpath.as_os_str().as_bytes());
         }
@@ -123,7 +141,9 @@ impl FileSystem {
         inode.links = 1;
 
         let ino = self.add(inode).ino();
-        self.volumes.as_mut()?.roots.insert(volume.clone(), ino);
+        let volumes = self.volumes.as_mut()?;
+        volumes.roots.insert(volume.clone(), ino);
+        volumes.journals.all.push(VolumeJournal::default());
         Some(ino)
     }
 

@@ -16,7 +16,7 @@ use super::process::Death;
 use super::strikes::FailedCall;
 use super::sync::Eviction;
 use super::{End, Kernel, Wait};
-use crate::abi::{PAGE, Pid, Tid};
+use crate::abi::{PAGE, Pid, SigInfo, Tid};
 use crate::fs::{Ino, Promises};
 use crate::kernel::Line;
 use crate::net::arrivals::Arrivals;
@@ -209,6 +209,19 @@ impl Kernel {
             }
             (None, _) => {}
         }
+    }
+
+    /// Sends `SIGSTOP` to the processes of the program, and leaves commands running. Returns whether there were any.
+    pub(crate) fn hang(&mut self, id: FaultId) -> bool {
+        let living =
+            self.processes.iter().filter(|(_, process)| !process.is_zombie() && process.job.is_none());
+        let pids: Vec<Pid> = living.map(|(pid, _)| *pid).collect();
+
+        for pid in &pids {
+            self.signal_process(*pid, SigInfo::of_process(libc::SIGSTOP, libc::SI_USER, 0, 0, 0));
+            self.feel(id, |_| "every process of the program gets SIGSTOP".to_owned());
+        }
+        !pids.is_empty()
     }
 
     fn crash(&mut self, victim: &Victim) -> Option<String> {

@@ -206,7 +206,6 @@ pub(crate) struct Kernel {
     strikes: strikes::Strikes,
     promises: Promises,
     pub(crate) locks: Locks,
-    has_synced_shared_file: bool,
     pub(crate) net: Network,
     pub(crate) files: Files,
     pub(crate) ipc: ipc::Ipc,
@@ -274,7 +273,6 @@ impl Kernel {
             strikes: strikes::Strikes::default(),
             promises: node.promises,
             locks: Locks::default(),
-            has_synced_shared_file: false,
             files: Files::default(),
             ipc: ipc::Ipc::default(),
             processes: IdMap::new(),
@@ -303,6 +301,9 @@ impl Kernel {
     pub(crate) fn start_program(&mut self, launch: &Launch) {
         self.strikes.started_without_names = self.faults.of(Ailment::NoNames).map(|_| self.clock.now());
         self.outbox.captured.push(Captured::Started);
+        if self.fs.take_spared_volume() {
+            self.outbox.captured.push(Captured::BlindSpot(firedrill::orchestrator::BlindSpot::SparedVolume));
+        }
         self.resolve_shared_mounts();
         self.fs.restore_working_dir();
         let started = self.start_first_process(launch);

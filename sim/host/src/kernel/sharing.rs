@@ -4,10 +4,9 @@
 
 use std::ops::{Deref, DerefMut};
 
-use firedrill::orchestrator::BlindSpot;
 use rustix::io::Errno;
 
-use super::{Captured, Channel, Kernel};
+use super::{Channel, Kernel};
 use crate::abi::{ANY, Pid};
 use crate::container::Volume;
 use crate::fs::locks::Lock;
@@ -62,6 +61,7 @@ impl Kernel {
         let Some(volumes) = &mut self.fs.volumes else { return false };
 
         let own = volumes.kernels.entry(self.net.hosts.own_index()).or_default();
+        own.has_processes = self.processes.values().any(|process| !process.is_zombie());
         own.locks = self.locks.on_shared_volumes();
         own.blocked_by =
             self.processes.iter().filter_map(|(pid, process)| Some((*pid, process.blocked_by?))).collect();
@@ -166,12 +166,5 @@ impl Kernel {
             own.endpoints.insert(ino);
         }
         self.check_endpoint(ino, what)
-    }
-
-    /// A program that syncs cares about power losses, which its user may expect the drill to test.
-    pub(crate) fn warn_of_shared_sync(&mut self, ino: Ino) {
-        if ino.is_shared() && !std::mem::replace(&mut self.has_synced_shared_file, true) {
-            self.outbox.captured.push(Captured::BlindSpot(BlindSpot::SharedSync));
-        }
     }
 }

@@ -38,8 +38,10 @@ pub(super) struct Syncing {
 impl Disk {
     /// The machine has run until now, and no kernel of ours has watched it.
     pub(crate) fn catch_up(&mut self, vacancy: Vacancy) {
+        self.fs.attach_volumes();
         self.fs.hold_back(matches!(vacancy.health, DiskHealth::Unsynced(_) | DiskHealth::Dead));
         self.fs.pass_time(vacancy.now);
+        self.fs.detach_volumes();
 
         if vacancy.cuts_power && self.fs.is_vacant() {
             self.fs.stay_up();
@@ -136,7 +138,7 @@ impl Kernel {
             failures.as_ref().is_some_and(|(pin, before)| self.fs[pin.ino()].failed_syncs != *before);
         let (host, mut how) = (self.net.hosts.own_index(), Synced::Done);
         // `sync` cannot report a failure.
-        if let Some((ino, id)) = ino.and_then(|ino| Some((ino, self.fails_sync()?))) {
+        if let Some((ino, id)) = ino.filter(|ino| !ino.is_shared()).zip(self.fails_sync()) {
             self.evict_views(ino);
             let (sectors, lost) = self.fs.fail_sync(&sync);
             self.plan_eviction(ino);

@@ -531,7 +531,9 @@ impl Network {
                 self.change_stream(id, |stream, now, out| stream.receive(now, &Segment::reset(known), out));
             }
         }
-        let takers = self.listeners(packet.to.port()).filter(|id| asks && self[*id].hears(packet.to.ip()));
+        let is_diverted = |port: &u16| self.listens_on(*port) && !self.hosts.is_own(packet.from.ip());
+        let port = self.diverted_to.filter(is_diverted).unwrap_or(packet.to.port());
+        let takers = self.listeners(port).filter(|id| asks && self[*id].hears(packet.to.ip()));
         let listener = self.choose(takers.collect(), packet.from);
         let caller = self.caller_at(packet.from.ip()).filter(|_| asks);
         let refusal = caller.map(|caller| Traffic::Refused(caller, packet.to.port()));

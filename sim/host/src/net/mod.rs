@@ -116,6 +116,8 @@ pub(crate) struct Network {
     /// Whether the requests of other hosts are [followed](tap), and what has been seen of them.
     pub(crate) is_tapped: bool,
     pub(crate) traffic: Vec<Traffic>,
+    /// The port whose listener takes all new connections of other hosts, as after a DNAT rule.
+    pub(crate) diverted_to: Option<u16>,
     sockets: IdMap<SocketId, Socket>,
     last_id: u64,
     /// Who has each port, of streams and of datagrams.
@@ -157,6 +159,7 @@ impl Network {
             events: VecDeque::new(),
             outgoing: Vec::new(),
             is_tapped: false,
+            diverted_to: None,
             traffic: Vec::new(),
             sockets: IdMap::new(),
             last_id: 0,

@@ -278,7 +278,26 @@ fn outcome_of(fields: &[u8]) -> Outcome {
         b"XX",    // internal error
     ];
 
-    let code = fields.split(|byte| *byte == 0).find_map(|field| field.strip_prefix(b"C")).unwrap_or_default();
-    let is_server_error = SERVER_ERRORS.iter().any(|prefix| code.starts_with(prefix));
+    let field = |tag: &[u8]| {
+        fields.split(|byte| *byte == 0).find_map(|field| field.strip_prefix(tag)).unwrap_or_default()
+    };
+    let code = field(b"C");
+
+    // A standby refuses `BEGIN READ WRITE` with the code that any unsupported feature has.
+    let is_standby = code == b"0A000" && field(b"M").ends_with(b"during recovery");
+    let is_server_error = is_standby || SERVER_ERRORS.iter().any(|prefix| code.starts_with(prefix));
     if is_server_error { Outcome::ServerError } else { Outcome::Rejected }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Outcome, outcome_of};
+
+    #[test]
+    fn only_the_message_tells_a_standby_from_an_unsupported_feature() {
+        let outcome = |message: &str| outcome_of(format!("SERROR\0C0A000\0M{message}\0\0").as_bytes());
+
+        assert_eq!(outcome("cannot set transaction read-write mode during recovery"), Outcome::ServerError);
+        assert_eq!(outcome("cannot use subquery in check constraint"), Outcome::Rejected);
+    }
 }

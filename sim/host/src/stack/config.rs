@@ -74,6 +74,8 @@ pub struct Config {
     _wait_for_setup: Option<bool>,
     #[serde(default, rename = "survives")]
     _survives: Vec<Survived>,
+    #[serde(default, rename = "disposable")]
+    _disposable: bool,
     #[serde(rename = "shared_boot")]
     _shared_boot: Option<Period>,
     /// A request that is answered with success once the program can serve.
@@ -431,6 +433,8 @@ enum Lookup {
 pub(crate) struct ReadOnlyMode {
     pub(crate) enter: String,
     pub(crate) leave: String,
+    /// Where a replica takes the new connections of other hosts during the period.
+    pub(crate) port: Option<u16>,
 }
 
 #[derive(Debug, Clone, Copy, Deserialize)]

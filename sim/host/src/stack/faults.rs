@@ -40,6 +40,15 @@ pub(super) const VERBS: &[Verb] = &[
         ..Verb::PLAIN
     },
     Verb {
+        name: "hang",
+        keys: &[WHO],
+        example: "hang = \"b\"",
+        doc: "Suspends the program until it is restarted, even past `time_limit`. Its ports stay open, and it counts \
+              as ready. Use this to test that your checks notice.",
+        need: Need::Up,
+        ..Verb::PLAIN
+    },
+    Verb {
         name: "starve",
         keys: &[WHO],
         example: "starve = \"b\"",
@@ -203,6 +212,7 @@ pub(super) enum Order {
     End,
     Run(Command),
     ReadOnly,
+    Hang,
 }
 
 impl Order {
@@ -230,6 +240,7 @@ impl Order {
                 Self::Begin(Ailment::Delays { port, by: args.duration("by").unwrap_or_default() })
             }
             "read_only" => Self::ReadOnly,
+            "hang" => Self::Hang,
             "short_reads" => Self::Begin(Ailment::Pieces),
             "dns_failure" => Self::Begin(Ailment::NoNames),
             "run" => {

@@ -95,6 +95,8 @@ pub struct Host {
     proof: Option<Proof>,
     next_client: u16,
     is_ready: bool,
+    /// Whether the verb `hang` has suspended this life of the program.
+    is_hung: bool,
     /// What came of the last question whether it is.
     probed: String,
     /// The last request of a client, if it was not carried out, and what came back; and whether the program had it.
@@ -138,6 +140,7 @@ impl Host {
             .then_some(now.instant),
             state: vec![StateAnswer::default(); config.state.len()],
             is_ready: config.ready.is_none(),
+            is_hung: false,
             probed: String::new(),
             unserved: None,
             last_read: None,
@@ -225,8 +228,9 @@ impl Host {
                 Order::Strike(blow) => self.kernel.strike(id, &blow),
                 Order::Begin(ailment) => self.kernel.begin_ailment(id, ailment, lost.is_some()),
                 Order::ReadOnly => self.begin_read_only(id, effects),
+                Order::Hang => self.is_hung |= self.kernel.hang(id),
                 Order::End => {
-                    self.read_only.faults.remove(&id);
+                    self.end_read_only(id);
                     self.kernel.end_ailment(id);
                 }
                 Order::Run(command) if lost.is_some() => {
@@ -261,7 +265,7 @@ impl Host {
     /// Whether the program says that it can serve.
     pub const fn is_ready(&self) -> bool {
         let is_booting = self.lost.is_some() && self.config.starts_at_boot();
-        self.is_ready
+        (self.is_ready || self.is_hung)
             && self.supervisor.kills_at.is_none()
             && (is_booting || matches!(self.supervisor.life, Life::Running | Life::Ended))
     }
@@ -506,7 +510,7 @@ impl Machine for Host {
     }
 
     fn disk_changed(&mut self, health: DiskHealth, fault: Option<FaultId>) {
-        self.kernel.set_disk_health(health, fault);
+        self.kernel().set_disk_health(health, fault);
     }
 
     fn update_record(disk: &SharedDisk, vacancy: Vacancy) {

@@ -52,7 +52,7 @@ pub(crate) const KEYS: &[(&str, &str)] = &[
     (
         "read_only_mode",
         "The shell commands `enter` and `leave`, by which the verb `read_only` switches a database. Both must be safe \
-         to repeat.",
+         to repeat. If `enter` starts a replica, `port` names its port, and new connections go there during the period.",
     ),
     (
         "keep_host_up",
@@ -82,6 +82,11 @@ pub(crate) const KEYS: &[(&str, &str)] = &[
     (
         "preempt",
         "Whether threads can be preempted at any system call, and not only when they block [default: true].",
+    ),
+    (
+        "disposable",
+        "Declares that the program may lose all its data, as a cache may. A campaign then demands no check that notices \
+         such a loss.",
     ),
     (
         "survives",

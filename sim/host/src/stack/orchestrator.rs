@@ -390,6 +390,10 @@ impl Orchestrator<Host> for Orchestration {
             }
         }
 
+        if phase == Phase::Drill {
+            Volumes::end_setup();
+        }
+
         // Nodes without a stack need no orders, except to prove once more that they are ready.
         for host in (self.stack.hosts.len()..self.names.len()).map(HostIx) {
             if phase == Phase::Recovery && sim.machine(host).is_some_and(|node| node.has_ready_command()) {
@@ -401,6 +405,10 @@ impl Orchestrator<Host> for Orchestration {
     fn adopt(&mut self, scenario: &DrillSpec) {
         self.timeout = check_timeout(scenario);
         self.patience = check_patience(scenario);
+    }
+
+    fn volume_sharers(&self, writer: HostIx) -> Vec<HostIx> {
+        Volumes::sharers_of(writer.0).into_iter().map(HostIx).collect()
     }
 
     fn hold_clients(&mut self) {

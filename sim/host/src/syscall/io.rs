@@ -342,7 +342,6 @@ pub(super) fn fsync(k: &mut Kernel, fd: Fd, scope: Scope) -> SysResult {
         k.note_strike(k.current.pid, firedrill::verdict::Cause::DiskError, None);
         return Err(Errno::IO.into());
     }
-    k.warn_of_shared_sync(ino);
     k.call.held = Some((fd, file));
     k.write_back_views(ino, 0..u64::MAX);
     k.fs.begin_sync(ino, scope).map_or(Ok(0), |sync| k.wait_for_disk(sync, 0))

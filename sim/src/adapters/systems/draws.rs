@@ -1,5 +1,6 @@
 //! The random drills of a system, like those of a file if there is one.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -9,7 +10,8 @@ use super::drill::Loaded;
 use super::faults::{classifier, storage_faults};
 use crate::analysis::backend::{Drill, Halt};
 use crate::analysis::campaign::{
-    Attempt, CRASH_POINT, Coverage, Draws, Kept, Reach, Report, StorageFaults, Survival, Tested, Tester,
+    Attempt, CRASH_POINT, ControlResult, Coverage, Draws, Kept, Reach, Report, StorageFaults, Survival,
+    Tested, Tester,
 };
 use crate::analysis::shrink::symptoms;
 use crate::analysis::steer::{self, Drills, Outline, Reached, reached};
@@ -24,7 +26,7 @@ use crate::model::scenario::{
 use crate::model::verdict::{Cause, Process};
 use crate::running::drill::{Driver, Options, Random, first_influence, random_drills, recovery, survey};
 use crate::running::fuzz::{
-    CrashPoints, Rota, confine, draw_drill, fit_to_stack, may_end_below_quorum, spare,
+    Control, CrashPoints, POWER_LOSS, Rota, confine, draw_drill, fit_to_stack, may_end_below_quorum, spare,
 };
 use crate::running::pool::{Lookahead, Pool, Reuse, RunRequest};
 use crate::running::stop::Stop;
@@ -60,8 +62,9 @@ impl<S: Driver> RandomDrills<S> {
             Some(like) if words.capabilities.programs => {
                 let play = |drill| pool.play(&RunRequest::new(drill).with(Options::TOLD), stop);
                 let survey = survey(&pool.system, like, &tuning, &play);
+                let rota = Rota { like, words: &words, tuning: &tuning, survey: survey.as_ref() };
                 survival =
-                    Survival::new(Rota { like, words: &words, tuning: &tuning, survey: survey.as_ref() });
+                    Survival::new(rota, |controls| play_controls(&pool, rota, &demands, controls, stop));
                 random_drills(&pool.system, Some(like), tuning.clone(), survey)
             }
             Some(like) => {
@@ -73,6 +76,7 @@ impl<S: Driver> RandomDrills<S> {
             }
             None => pool.system.random_with(None, tuning.clone()),
         };
+        let survival = survival.requiring_judged(tuning.requires_judged);
         Self { tuning, survival, ..Self::of(pool, backend, like, &demands, random) }
     }
 
@@ -114,10 +118,7 @@ impl<S: Driver> RandomDrills<S> {
         demands: &Demands,
         random: Random,
     ) -> Self {
-        let expects = like.iter().flat_map(|like| {
-            like.expects.iter().map(|expect| (expect.clone(), describe::expect(like, expect)))
-        });
-        let kept = Kept::new(expects, demands);
+        let kept = kept(like.as_ref(), demands);
         let spared = like.as_ref().map(|like| pool.system.spared(like)).unwrap_or_default();
         let words = pool.system.own_dialect();
         let tuning = like.as_ref().map(|like| like.fuzz.clone()).unwrap_or_default();
@@ -162,8 +163,7 @@ impl<S: Driver> RandomDrills<S> {
                 .miss(CRASH_POINT, "the call did not come again, so the drill does not repeat".to_owned());
         }
         let verb = |firing: &crate::model::record::Firing| drill.steps[firing.step.0].action.verb.name;
-        let names =
-            |names: std::collections::BTreeSet<&'static str>| names.into_iter().map(Into::into).collect();
+        let names = |names: BTreeSet<&'static str>| names.into_iter().map(Into::into).collect();
         let acted: Vec<_> = record.firings.iter().filter(|firing| firing.acted).copied().collect();
         // A step that only ends a fault, such as `heal`, may meet a message that the fault itself never met.
         let has_struck = acted.iter().any(|firing| Faults::is_fault(verb(firing)));
@@ -194,12 +194,19 @@ impl<S: Driver> RandomDrills<S> {
                 drill.resumes.as_ref().is_some_and(|it| it.has_service(&service.name))
             };
             let judged = || record.services.iter().filter(is_judged);
+            let is_involved = |service: &&ServiceWork| {
+                service.name == purpose.service || purpose.callees.contains(&service.name)
+            };
+
+            let power_loss_cell = self.survival.position(&purpose.service, POWER_LOSS);
             Some(Attempt {
                 cell,
+                needed_cell: has_struck.then_some(cell),
+                power_loss_cell: power_loss_cell.filter(|_| purpose.adds_power_loss),
                 has_struck,
                 has_given_up,
                 has_met_service: own.is_none_or(|service| service.is_met),
-                is_unasked: own.filter(is_judged).is_some_and(|service| !service.has_resumed),
+                is_unasked: judged().filter(is_involved).any(|service| !service.has_resumed),
                 failed_requests: judged().map(|service| service.failed).sum(),
                 resumed_after_us: judged().filter_map(|service| service.resumed_after_us).max(),
             })
@@ -237,6 +244,33 @@ impl<S: Driver> RandomDrills<S> {
         let no_includes = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
         DrillSpec::parse(&drill.to_toml(""), Path::new("drill.toml"), &no_includes, &self.words).is_ok()
     }
+}
+
+/// The expectations of a file that its random drills keep.
+fn kept(like: Option<&DrillSpec>, demands: &Demands) -> Kept<Fact, Pattern> {
+    let expects = like
+        .into_iter()
+        .flat_map(|like| like.expects.iter().map(|expect| (expect.clone(), describe::expect(like, expect))));
+    Kept::new(expects, demands)
+}
+
+fn play_controls<S: Driver>(
+    pool: &Pool<S>,
+    rota: Rota<'_>,
+    demands: &Demands,
+    controls: BTreeSet<Control>,
+    stop: &Stop,
+) -> Vec<ControlResult> {
+    let expects = kept(Some(rota.like), demands).every();
+    let request =
+        |control| RunRequest::new(DrillSpec { expects: expects.clone(), ..rota.control_drill(control) });
+    let requests: Vec<RunRequest> = controls.iter().map(request).collect();
+
+    let played = Lookahead::new(pool, stop).batch(requests.into_iter());
+    let result = |(control, (request, record)): (Control, (RunRequest, Result<Record, _>))| {
+        ControlResult::new(control, &request.scenario, record.as_ref().ok())
+    };
+    controls.into_iter().zip(played).map(result).collect()
 }
 
 /// The step that strikes at the crash point of a drill.

@@ -34,6 +34,7 @@ impl Report {
         // A report of an earlier release counts such drills, and does not list their reasons.
         evidence.extend((self.basis.unchecked() > 0).then_some(untested(CHECKED.name)));
         evidence.extend(self.missed.iter().map(|goal| untested(goal)));
+        evidence.extend(self.survival.unjudged_but_required().map(|_| untested("require_judged")));
         evidence.extend(self.lacks_crash_points().then_some(untested(CRASH_POINT)));
         evidence
     }

@@ -163,7 +163,8 @@ where
             }
 
             let stop = if is_file { &stops.all } else { &stops.finish };
-            played.push(match test(draws, seed, drill, corpus.is_on(), stop) {
+            let result = test(draws, seed, drill, corpus.is_on(), stop);
+            played.push(match result.map(|tested| with_needed_cell(draws, drill, tested, stop)) {
                 Ok(tested) if fail_fast => tested,
                 Ok(tested) => Tested { storage: storage_cause(draws, drill, &tested, stop), ..tested },
                 Err(Halt::Stopped(_)) => Tested::unjudged(seed, Fate::CutOff),
@@ -268,10 +269,34 @@ fn test<D: Draws>(
     Ok(tested)
 }
 
+/// Plays a failed drill of a situation again with fewer faults, to find the cell that its failure belongs to.
+fn with_needed_cell<D: Draws>(draws: &D, drill: &D::Drill, mut tested: Tested, stop: &Stop) -> Tested {
+    let has_failed = tested.failure.is_some() && tested.void.is_none();
+    let Some(mut attempt) = tested.attempt.filter(|_| has_failed) else { return tested };
+
+    let fails_without = |faults: &FaultSet| {
+        let fewer = draws.without(drill, faults);
+        let again = fewer.and_then(|fewer| draws.test(tested.seed, &fewer, false, stop).ok());
+        again.is_some_and(|again| again.failure == tested.failure && again.identity == tested.identity)
+    };
+    let all = draws.open(drill.clone()).0.faults();
+    let all_but_power_loss = FaultSet(all.0.iter().filter(|class| class.verb != "kill").cloned().collect());
+
+    if fails_without(&all) {
+        attempt.needed_cell = None;
+    } else if attempt.power_loss_cell.is_some()
+        && all != all_but_power_loss
+        && fails_without(&all_but_power_loss)
+    {
+        attempt.needed_cell = attempt.power_loss_cell;
+    }
+    tested.attempt = Some(attempt);
+    tested
+}
+
 /// Plays a failed drill again, to find the storage faults that it needs.
 fn storage_cause<D: Draws>(
     draws: &D,
-
     drill: &D::Drill,
     failed: &Tested,
     stop: &Stop,

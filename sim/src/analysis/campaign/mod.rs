@@ -18,6 +18,7 @@ mod storage;
 mod survival;
 mod tested;
 mod unchecked;
+mod witness;
 
 pub(crate) use self::causes::{Causes, Suspect};
 pub(crate) use self::evidence::untested;
@@ -40,4 +41,5 @@ pub(crate) use self::survival::{Counts, Standing, Survival};
 pub(crate) use self::tested::Attempt;
 pub use self::tested::{Coverage, Reach, Tested};
 pub(crate) use self::unchecked::{Gap, KeptDrill};
+pub(crate) use self::witness::ControlResult;
 pub use crate::output::page::campaign::page;

@@ -8,10 +8,11 @@ use serde::{Deserialize, Serialize};
 
 use super::tested::Tested;
 use super::unchecked::KeptDrill;
+use super::witness::ControlResult;
 use crate::model::record::basis::FAULTS;
 use crate::model::scenario::MEETS_WORK;
 use crate::model::text::say::time;
-use crate::running::fuzz::{Pair, Rota, round_length};
+use crate::running::fuzz::{Control, Pair, Rota, round_length};
 
 /// The table of one campaign. It is empty for other systems.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,6 +27,12 @@ pub(crate) struct Survival {
     pub(crate) shortened_to_us: Option<u64>,
     /// The dependencies without steady requests in the survey.
     pub(crate) unused: Vec<String>,
+    /// The negative controls that were played before the drills.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) controls: Vec<ControlResult>,
+    /// Whether the file asks that no cell is left unjudged.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    require_judged: bool,
 }
 
 /// One situation of one service.
@@ -38,6 +45,12 @@ pub(crate) struct Cell {
     /// Why the file rules it out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     obstacle: Option<String>,
+    /// A control that it depends on, and that nothing has noticed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    unnoticed: Option<ControlResult>,
+    /// A host that may not lose power, and so keeps a shared volume from losing anything.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    spared_sharer: Option<String>,
     /// Why its inconclusive drills prove nothing.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     doubts: BTreeSet<Doubt>,
@@ -60,6 +73,22 @@ pub(crate) struct Example {
     pub(crate) kept: Option<KeptDrill>,
 }
 
+impl Example {
+    fn of(failed: &Tested) -> Self {
+        let facts = failed.facts.as_deref();
+        let headline = facts.zip(failed.failure.as_ref()).map(|(facts, failure)| facts.headline(failure));
+
+        Self {
+            seed: failed.seed,
+            headline: headline.unwrap_or_else(|| failed.identity.clone()),
+            identity: failed.identity.clone(),
+            invariant: facts.map(|facts| facts.invariant.clone()).unwrap_or_default(),
+            meets_work: facts.is_some_and(|facts| facts.meets_work),
+            kept: None,
+        }
+    }
+}
+
 /// Why a drill that did not fail says nothing about its situation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -70,6 +99,8 @@ enum Doubt {
     IdleService,
     UnaskedService,
     OtherFailure,
+    NoWitness,
+    SharedVolume,
 }
 
 impl Doubt {
@@ -94,24 +125,35 @@ impl Doubt {
         }
     }
 
-    const fn describe(self) -> &'static str {
-        match self {
+    fn describe(self, cell: &Cell) -> String {
+        let text = match self {
             Self::NoEffect => "the fault had no effect",
-            Self::OtherFailure => "the drill failed before that fault had an effect",
+            Self::OtherFailure => "its drill failed, but not because of that fault",
             Self::NoWork => "the fault met no work of a client",
             Self::NotChecked => "a check did not run",
             Self::IdleService => {
                 "the service had no work when the fault came; give it a client, or a check on its host"
             }
             Self::UnaskedService => {
-                "nobody asked the service after the faults; let a client go on until /run/drill-over appears, or add a check that asks it"
+                "nobody asked the service, or one that it calls, after the faults; let a client go on until /run/drill-over appears, \
+                 or add a check that sends a new request"
             }
-        }
+            Self::NoWitness => {
+                return cell.unnoticed.as_ref().map(ControlResult::describe).unwrap_or_default();
+            }
+            Self::SharedVolume => {
+                let host = cell.spared_sharer.as_deref().unwrap_or_default();
+                return format!(
+                    "a shared volume loses nothing while {host} runs; add \"power\" to the `faults` of {host}, or give it a `separate` volume"
+                );
+            }
+        };
+        text.to_owned()
     }
 
     /// Whether the situation came about, but nothing would have noticed a failure of the service.
     const fn leaves_unjudged(self) -> bool {
-        matches!(self, Self::IdleService | Self::UnaskedService)
+        matches!(self, Self::IdleService | Self::UnaskedService | Self::NoWitness | Self::SharedVolume)
     }
 }
 
@@ -129,7 +171,7 @@ pub(crate) struct Counts {
     /// How many of the inconclusive drills had their fault, but nothing that would have noticed a failure.
     #[serde(default)]
     pub(crate) not_judged: u64,
-    /// The requests that services failed in the survived drills.
+    /// The requests that services failed in the drills that were survived or not judged.
     #[serde(default)]
     pub(crate) failed_requests: u64,
     /// The longest time in those from the last fault until all services served again.
@@ -159,6 +201,28 @@ impl Counts {
         }
     }
 
+    /// Counts a drill that is no failure of this cell.
+    fn add(&mut self, tested: &Tested, doubt: Option<Doubt>) {
+        if tested.basis.known.is_some() {
+            self.known += 1;
+            return;
+        }
+
+        let is_unjudged = doubt.is_some_and(Doubt::leaves_unjudged);
+        self.survived += u64::from(doubt.is_none());
+        self.inconclusive += u64::from(doubt.is_some());
+        self.not_judged += u64::from(is_unjudged);
+
+        let Some(attempt) = tested.attempt else { return };
+        self.with_exit += u64::from(doubt.is_none() && attempt.has_given_up);
+
+        // What the services did is known even where nothing looks at their data.
+        if matches!(doubt, None | Some(Doubt::NoWitness | Doubt::SharedVolume)) {
+            self.failed_requests += attempt.failed_requests;
+            self.resumed_after_us = self.resumed_after_us.max(attempt.resumed_after_us);
+        }
+    }
+
     fn merge(&mut self, other: Self) {
         self.survived += other.survived;
         self.with_exit += other.with_exit;
@@ -171,14 +235,50 @@ impl Counts {
     }
 }
 
+impl Cell {
+    /// Why none of its drills can count as survived.
+    fn lack(&self) -> Option<Doubt> {
+        if self.unnoticed.is_some() {
+            Some(Doubt::NoWitness)
+        } else {
+            self.spared_sharer.as_ref().map(|_| Doubt::SharedVolume)
+        }
+    }
+}
+
 impl Survival {
-    pub(crate) fn new(rota: Rota<'_>) -> Self {
+    /// `play` plays these controls, and returns their results.
+    pub(crate) fn new(rota: Rota<'_>, play: impl FnOnce(BTreeSet<Control>) -> Vec<ControlResult>) -> Self {
         let pairs = rota.pairs();
+        let needed_by = |pair: &Pair| if pair.obstacle.is_none() { rota.controls(pair) } else { Vec::new() };
+        let needed: Vec<_> = pairs.iter().map(needed_by).collect();
+        let controls = play(needed.iter().flatten().flatten().cloned().collect());
+
+        let mut survival = Self::of_pairs(&pairs, round_length(&pairs));
+        for (cell, lists) in survival.cells.iter_mut().zip(&needed) {
+            let unnoticed = |list: &Vec<Control>| {
+                let mut results = controls.iter().filter(|result| list.contains(&result.control));
+                if results.clone().any(|result| result.noticed) { None } else { results.next().cloned() }
+            };
+            cell.unnoticed = lists.iter().find_map(unnoticed);
+        }
+
         Self {
             shortened_to_us: rota.shortening_limit().map(micros),
             unused: rota.unused_dependencies(),
-            ..Self::of_pairs(&pairs, round_length(&pairs))
+            controls,
+            ..survival
         }
+    }
+
+    pub(crate) fn requiring_judged(self, require_judged: bool) -> Self {
+        Self { require_judged, ..self }
+    }
+
+    /// How many cells are not judged, if the file does not accept that.
+    pub(crate) fn unjudged_but_required(&self) -> Option<usize> {
+        let unjudged = self.cells.iter().filter(|cell| cell.counts.standing() == Standing::NotJudged).count();
+        (self.require_judged && unjudged > 0).then_some(unjudged)
     }
 
     pub(crate) fn of_pairs(pairs: &[Pair], round: u64) -> Self {
@@ -187,6 +287,8 @@ impl Survival {
             situation: pair.situation().to_owned(),
             counts: Counts::default(),
             obstacle: pair.obstacle.map(str::to_owned),
+            unnoticed: None,
+            spared_sharer: pair.spared_sharer.clone(),
             doubts: BTreeSet::new(),
             example: None,
         };
@@ -207,54 +309,39 @@ impl Survival {
             return;
         }
 
-        let counts = match tested.attempt {
-            Some(attempt) => &mut self.cells[attempt.cell].counts,
-            None => &mut self.mixed,
+        let has_failed = tested.failure.is_some() && tested.void.is_none();
+        let Some(attempt) = tested.attempt else {
+            let has_no_witness =
+                !self.controls.is_empty() && self.controls.iter().all(|result| !result.noticed);
+            let doubt = Doubt::of(tested).or(has_no_witness.then_some(Doubt::NoWitness));
+            return if has_failed { self.mixed.failed += 1 } else { self.mixed.add(tested, doubt) };
         };
-        // A failure belongs to a cell only if the fault of that cell has had an effect.
-        let has_struck = tested.attempt.is_none_or(|attempt| attempt.has_struck);
-        let has_failed = tested.failure.is_some() && tested.void.is_none() && has_struck;
 
-        if has_failed {
-            counts.failed += 1;
-        } else if tested.basis.known.is_some() {
-            counts.known += 1;
-        } else if let Some(doubt) = Doubt::of(tested) {
-            counts.inconclusive += 1;
-            counts.not_judged += u64::from(doubt.leaves_unjudged());
-            if let Some(attempt) = tested.attempt {
-                self.cells[attempt.cell].doubts.insert(doubt);
-            }
-        } else {
-            counts.survived += 1;
-            if let Some(attempt) = tested.attempt {
-                counts.with_exit += u64::from(attempt.has_given_up);
-                counts.failed_requests += attempt.failed_requests;
-                counts.resumed_after_us = counts.resumed_after_us.max(attempt.resumed_after_us);
+        if has_failed && let Some(blamed) = attempt.needed_cell {
+            let cell = &mut self.cells[blamed];
+            cell.counts.failed += 1;
+            cell.example.get_or_insert_with(|| Example::of(tested));
+            if blamed == attempt.cell {
+                return;
             }
         }
 
-        if let Some(attempt) = tested.attempt
-            && has_failed
-        {
-            self.cells[attempt.cell].example.get_or_insert_with(|| Example {
-                seed: tested.seed,
-                identity: tested.identity.clone(),
-                invariant: tested.facts.as_ref().map(|facts| facts.invariant.clone()).unwrap_or_default(),
-                headline: tested
-                    .facts
-                    .as_ref()
-                    .zip(tested.failure.as_ref())
-                    .map_or_else(|| tested.identity.clone(), |(facts, failure)| facts.headline(failure)),
-                meets_work: tested.facts.as_ref().is_some_and(|facts| facts.meets_work),
-                kept: None,
-            });
+        let cell = &mut self.cells[attempt.cell];
+        let doubt = Doubt::of(tested).or(cell.lack());
+        cell.counts.add(tested, doubt);
+        if tested.basis.known.is_none() {
+            cell.doubts.extend(doubt);
         }
     }
 
     pub(super) fn merge(&mut self, other: Self) {
         self.round = self.round.max(other.round);
         self.mixed.merge(other.mixed);
+        for result in other.controls {
+            if !self.controls.contains(&result) {
+                self.controls.push(result);
+            }
+        }
 
         for cell in other.cells {
             // Machines with other versions of a program may have seen other things in their surveys.
@@ -266,6 +353,8 @@ impl Survival {
             let own = &mut self.cells[index];
             own.counts.merge(cell.counts);
             own.doubts.extend(cell.doubts);
+            own.unnoticed = own.unnoticed.take().or(cell.unnoticed);
+            own.spared_sharer = own.spared_sharer.take().or(cell.spared_sharer);
             own.example =
                 own.example.take().into_iter().chain(cell.example).min_by_key(|example| example.seed);
         }
@@ -276,6 +365,11 @@ impl Survival {
         const FAILURES_MIN: u64 = 5;
 
         let mut caveats = Vec::new();
+        let noticed: Vec<_> =
+            self.controls.iter().filter(|result| result.noticed).map(ControlResult::describe).collect();
+        if !noticed.is_empty() {
+            caveats.push(format!("Controls: {}.", noticed.join("; ")));
+        }
         if let Some(limit_us) = self.shortened_to_us {
             let limit = time(Duration::from_micros(limit_us));
             caveats.push(format!("Long faults were shortened to fit the `time_limit` of {limit}; without one, they last over a minute."));
@@ -296,8 +390,8 @@ impl Survival {
                     .to_owned(),
             );
         }
-        let has_failed = |cell: &Cell| cell.doubts.iter().all(|doubt| *doubt == Doubt::OtherFailure);
-        let are_all_failures = self.mixed.inconclusive == 0 && self.cells.iter().all(has_failed);
+        let has_only_failures = |cell: &Cell| cell.doubts.iter().all(|doubt| *doubt == Doubt::OtherFailure);
+        let are_all_failures = self.mixed.inconclusive == 0 && self.cells.iter().all(has_only_failures);
         if all.failed + all.inconclusive >= FAILURES_MIN && all.survived == 0 && are_all_failures {
             caveats.push(
                 "Every drill failed. Use `run` to see whether the file also fails without faults.".to_owned(),
@@ -320,7 +414,7 @@ impl Survival {
             _ if !matches!(cell.counts.standing(), Standing::NotJudged | Standing::NotTried) => None,
             Some(obstacle) => Some(obstacle.clone()),
             None if cell.counts.inconclusive > 0 => {
-                let doubts: Vec<_> = cell.doubts.iter().map(|doubt| doubt.describe()).collect();
+                let doubts: Vec<_> = cell.doubts.iter().map(|doubt| doubt.describe(cell)).collect();
                 Some(doubts.join(", or "))
             }
             None => {

@@ -78,13 +78,17 @@ pub struct Tested {
 pub(crate) struct Attempt {
     /// The index of the cell.
     pub(crate) cell: usize,
+    /// The cell of the fault that its failure needs. `None` if that needs no fault, or one that has no cell here.
+    pub(crate) needed_cell: Option<usize>,
+    /// The cell of the power loss that follows the fault of the situation, if one does.
+    pub(crate) power_loss_cell: Option<usize>,
     /// Whether the fault of the situation had an effect.
     pub(crate) has_struck: bool,
     /// Whether a service exited by itself, and an excuse or its `restart` policy accepted that.
     pub(crate) has_given_up: bool,
     /// Whether a fault met the work of the cell's own service.
     pub(crate) has_met_service: bool,
-    /// Whether that service usually answers requests, and was asked none after the faults.
+    /// Whether that service, or one that it calls, usually answers requests and was asked none after the faults.
     pub(crate) is_unasked: bool,
     /// The requests that services have failed.
     pub(crate) failed_requests: u64,

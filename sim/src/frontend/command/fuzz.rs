@@ -24,7 +24,7 @@ use crate::model::exit::Exit;
 use crate::model::record::Record;
 use crate::model::scenario::stack::SETUP;
 use crate::model::scenario::{KnownFailure, USUAL_SEEDS};
-use crate::model::seeds::Seeds;
+use crate::model::seeds::{Seeds, Shard};
 use crate::output::terminal::style::{BAD, FAINT, paint};
 use crate::running::progress;
 use crate::running::stop::{Allowance, now, wall_now};
@@ -69,7 +69,7 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
     };
     let shows_progress = !options.quiet
         && like.as_ref().is_some_and(|like| crate::analysis::backend::names_program(&like.table()));
-    let generator = progress::shown(shows_progress.then_some("survey without faults"), || {
+    let generator = progress::shown(shows_progress.then_some("survey and controls"), || {
         backend.generator(request, context.err)
     })?;
     let usual = generator.seeds_of_file().unwrap_or(if backend.is_foreign() { USUAL_SEEDS } else { 2_000 });
@@ -80,6 +80,14 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
     let shard = options.shard()?;
     usable(&options.keep)?;
     generator.leaves_room(shard.count(seeds))?;
+    let asked_for = seeds;
+    let seeds = with_displaced_cells(&*generator, seeds, shard);
+    if seeds != asked_for && !options.quiet {
+        writeln!(
+            context.err,
+            "note: files of the corpus take the place of the first seeds, so this plays {seeds} to try as many cells"
+        )?;
+    }
     let began = now();
     let mut plan = Plan {
         seeds,
@@ -138,7 +146,11 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
     if let Err(Halt::NotDeterministic(why)) = &played {
         text::publish(args.format, &cases::parted(backend, why), context.out, context.err)?;
     }
-    let (report, demand, lost) = played?;
+    let (mut report, demand, lost) = played?;
+    if shard != Shard::WHOLE {
+        // Shards merge only if they name the same seeds, and their corpora may differ.
+        report.seeds = asked_for;
+    }
     let folder = options.keep.to_string_lossy();
     let result = CampaignResult::new(backend, &report, demand, &folder, Some(&lost));
     text::campaign::tell(&result, args.format, context.out, context.err)?;
@@ -159,6 +171,19 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
             Ok(write!(context.err, "{}", text::error(why)).map(|()| result.exit().max(Exit::Invalid))?)
         }
     }
+}
+
+/// Adds seeds at the end, as far as the files of a corpus would otherwise keep cells of the table from being tried.
+fn with_displaced_cells(generator: &dyn Generator, seeds: Seeds, shard: Shard) -> Seeds {
+    let files = generator.summary(0).map_or(0, |corpus| corpus.files as u64);
+    let displaced = files.saturating_mul(shard.of);
+    let needed = seeds.count().min(generator.report().survival.round);
+    if needed == 0 {
+        return seeds;
+    }
+
+    let to = seeds.from.saturating_add(displaced).saturating_add(needed);
+    Seeds { to: to.max(seeds.to), ..seeds }
 }
 
 /// The command that fuzzes the project in the working directory, if that has a system of its own.

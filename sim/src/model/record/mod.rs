@@ -30,5 +30,5 @@ pub use self::legend::Drawing;
 pub use self::released::{entries, results};
 pub use self::run::{Beliefs, Change, Firing, NominalCost, Record};
 pub(crate) use self::run::{ProcessExit, mask_events};
-pub(crate) use self::service::{ServiceWork, UsualRequest};
+pub(crate) use self::service::{CallerSpan, ServiceWork, UsualRequest};
 pub use self::trail::Mark;

@@ -1,5 +1,6 @@
 //! What the services of a stack were asked in a run, and what they answered.
 
+use firedrill_world::HostIx;
 use serde::{Deserialize, Serialize};
 
 use crate::model::scenario::Listener;
@@ -16,6 +17,19 @@ pub(crate) struct ServiceWork {
     pub(crate) has_resumed: bool,
     /// The time from the end of the last fault until it served again, in microseconds.
     pub(crate) resumed_after_us: Option<u64>,
+    /// The other services and the clients that have asked it before the first fault.
+    pub(crate) callers: Vec<CallerSpan>,
+    /// The other hosts whose programs mount a shared volume that it has changed.
+    pub(crate) volume_sharers: Vec<HostIx>,
+}
+
+/// When one host has sent requests to a service, in microseconds.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub(crate) struct CallerSpan {
+    pub(crate) host: HostIx,
+    pub(crate) requests: u64,
+    pub(crate) first_us: u64,
+    pub(crate) last_us: u64,
 }
 
 /// A kind of request that was answered promptly and without a server error, until the first fault.
@@ -24,4 +38,6 @@ pub(crate) struct UsualRequest {
     pub(crate) listener: Listener,
     pub(crate) kind: String,
     pub(crate) successes: u64,
+    /// Whether it is an HTTP `GET`.
+    pub(crate) is_read: bool,
 }

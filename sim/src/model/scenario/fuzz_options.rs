@@ -36,6 +36,11 @@ const KEYS: &[Key] = &[
         "`false` disables the faults that are triggered by a program's system calls or rare log lines.",
     ),
     key(
+        "require_judged",
+        Kind::BOOL,
+        "`true` makes a campaign INCOMPLETE if a cell of its table is not judged.",
+    ),
+    key(
         "known",
         Kind::TEXTS,
         "Known failures, which are counted but do not fail the campaign. Each is written as in `fails`, \
@@ -52,6 +57,7 @@ pub struct FuzzOptions {
     /// The most faults of a drill.
     pub intensity: Option<u64>,
     pub(crate) aim: Option<bool>,
+    pub(crate) requires_judged: bool,
     pub(crate) known: Vec<KnownFailure>,
 }
 
@@ -83,6 +89,7 @@ impl FuzzOptions {
             targets: fields.entry("targets").and_then(|entry| names.named(entry, problems)),
             intensity: fields.count("intensity", problems),
             aim: fields.bool("aim", problems),
+            requires_judged: fields.bool("require_judged", problems) == Some(true),
             known,
         }
     }
@@ -100,6 +107,9 @@ impl FuzzOptions {
         }
         if let Some(aim) = self.aim {
             page.entry("aim", &Written::Atom(aim.to_string()));
+        }
+        if self.requires_judged {
+            page.entry("require_judged", &Written::Atom(true.to_string()));
         }
         if !self.known.is_empty() {
             page.entry("known", &Written::texts(self.known.iter().map(|known| known.text.as_str())));

@@ -22,6 +22,7 @@ use crate::model::file::{
     Entry, Fields, Files, Form, Key, Kind, Problems, Table, entry_table, key, need, suggestion,
 };
 use crate::model::ordering::Gather;
+use crate::model::text::Secrets;
 
 /// The top of a scenario file.
 pub const TOP: &[Key] = &[
@@ -97,6 +98,11 @@ pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) 
     let sections = stack::sections(&merged, &config).filter(|_| words.capabilities.programs);
     let file = Surroundings { nodes: &hosts, config: &config, config_for: &config_for };
     let stack = sections.as_ref().map(|sections| stack::read(sections, file, problems)).unwrap_or_default();
+    let secrets_of_nodes = if words.capabilities.programs && sections.is_none() {
+        super::compose::secrets_without_compose(std::iter::once(&config).chain(config_for.values()))
+    } else {
+        Secrets::default()
+    };
     if let Some(nodes) = top.entry("nodes").filter(|_| !stack.hosts.is_empty() && stack.shorthand().is_none())
     {
         problems
@@ -168,6 +174,7 @@ pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) 
         in_fuzz: header.demands.in_fuzz,
         may_run_longer: top.entry("time_limit").is_none(),
         purpose: None,
+        secrets_of_nodes,
         files: files.files.clone(),
     })
 }

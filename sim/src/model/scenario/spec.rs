@@ -70,6 +70,8 @@ pub struct DrillSpec {
     pub(crate) may_run_longer: bool,
     /// `None` unless it is a random drill of one situation.
     pub(crate) purpose: Option<Purpose>,
+    /// The secrets of programs that form no stack. A stack has its own.
+    pub(crate) secrets_of_nodes: Secrets,
     /// What was read.
     pub files: Vec<SourceFile>,
 }
@@ -83,6 +85,10 @@ pub(crate) struct Purpose {
     pub(crate) verb: &'static str,
     /// Whether hosts stay down on purpose.
     pub(crate) loses_members: bool,
+    /// Whether a power loss follows the fault of the situation.
+    pub(crate) adds_power_loss: bool,
+    /// The services that the struck one kept calling in the survey.
+    pub(crate) callees: Vec<String>,
 }
 
 impl DrillSpec {
@@ -122,7 +128,7 @@ impl DrillSpec {
     /// The values that no output may show.
     #[doc(hidden)]
     pub fn secrets(&self) -> &Secrets {
-        self.stack.as_ref().map_or(Secrets::NONE, |stack| &stack.composed.secrets)
+        self.stack.as_ref().map_or(&self.secrets_of_nodes, |stack| &stack.composed.secrets)
     }
 
     pub(crate) fn demands(&self) -> Demands {

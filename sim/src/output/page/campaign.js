@@ -52,12 +52,12 @@ function survivalTable() {
     const content = entry.seed ? make("a", { href: `#cell-${entry.seed}` }, text) : text;
     return make("td", { class: entry.is_slow ? "known" : entry.standing, title: entry.why_not_tried, colspan }, content);
   };
-  const row = (name, cells) => make("tr", {}, make("th", { scope: "row" }, name), cells);
+  const row = (name, about, cells) => make("tr", {}, make("th", { scope: "row" }, name, about ? make("small", {}, about) : null), cells);
 
   const table = make("table", {},
     make("thead", {}, make("tr", {}, ["situation", ...survival.services].map((name) => make("th", { scope: "col" }, name)))),
-    make("tbody", {}, survival.rows.map(({ situation, entries }) => row(situation, entries.map((entry) => cell(entry))))),
-    make("tfoot", {}, row("mixed faults", cell(survival.mixed, survival.services.length))));
+    make("tbody", {}, survival.rows.map(({ situation, about, entries }) => row(situation, about, entries.map((entry) => cell(entry))))),
+    make("tfoot", {}, row("mixed faults", "One situation comes among several faults of other kinds.", cell(survival.mixed, survival.services.length))));
 
   return make("section", { class: "cover", id: "survival" },
     make("h2", {}, "What the system survived", make("small", {}, "numbers count drills; – means that a situation does not apply")),

@@ -23,7 +23,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// The pause between attempts once a recovery has taken its usual time.
 const SLOW_RECOVERY_PAUSE: Duration = Duration::from_secs(15);
 
-/// After that time, clients work and rest in turns. They rest no longer than in the situation "outage while idle".
+/// Once a recovery has taken its usual time, clients work and rest in turns. They rest no longer than in the situation "outage while idle".
 const CLIENTS_WORK: Duration = Duration::from_secs(3);
 const CLIENTS_REST: Duration = Duration::from_secs(30);
 
@@ -124,7 +124,7 @@ fn resume_slowly<'s, S: System>(
 
     let cluster = &mut conductor.levers;
     cluster.back_off(Duration::ZERO);
-    if outages.is_empty() {
+    if outages.is_empty() && cluster.outages(Some(began)).is_empty() {
         cluster.warn_of_slow_recovery(cluster.now().since(began));
     }
     ControlFlow::Continue(outages)

@@ -50,6 +50,7 @@ mod record;
 mod requests;
 mod restarts;
 mod resumption;
+mod service_work;
 mod stack;
 mod work;
 

@@ -30,7 +30,7 @@ pub(super) struct Routine {
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]
 pub(super) struct Activity {
     pub(super) routines: Vec<Routine>,
-    /// The first and last request of the clients, if they are idle for much of the drill.
+    /// The first and last request of the work, if that leaves much of the drill idle.
     pub(super) short_work: Option<RangeInclusive<Duration>>,
 }
 
@@ -44,6 +44,16 @@ impl Activity {
         let requests = calls.iter().find(is_request).zip(calls.iter().rfind(is_request));
         let work_us = requests.map(|(first, last)| first.at_us..=last.at_us);
         let short_work_us = work_us.filter(|work| work.end() - work.start() < limit_us / 4 * 3);
+        Self::during(calls, in_service_us, short_work_us)
+    }
+
+    /// With `short_work_us`, it has the calls of that time only. Without, it has those that go on throughout the drill.
+    pub(super) fn during(
+        calls: &[Call],
+        in_service_us: RangeInclusive<u64>,
+        short_work_us: Option<RangeInclusive<u64>>,
+    ) -> Self {
+        let limit_us = *in_service_us.end();
 
         // The last request still has to be served.
         let window_us = short_work_us

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use firedrill_world::{HostIx, Seed};
 
+use super::activity::Activity;
 use super::draw::{Draw, GOES_DOWN, at, is_drawn};
 use super::survey::{Phase, Point, Survey};
 use crate::model::file::Form;
@@ -36,6 +37,8 @@ pub(super) struct Aim<'a> {
     pub(super) drill: &'a DrillSpec,
     pub(super) stack: Option<&'a Stack>,
     pub(super) survey: &'a Survey,
+    /// The work at which strikes aim.
+    pub(super) activity: &'a Activity,
     tuning: &'a FuzzOptions,
     kinds: Vec<&'static Verb>,
     /// No fault comes before, except in a boot.
@@ -66,7 +69,7 @@ impl<'a> Aim<'a> {
         calm: Duration,
     ) -> Self {
         let draw = Draw { rng: Seed::from_u64(drill.seed).fork("aim").rng(), words: draw.words };
-        Self { draw, drill, stack, survey, tuning, kinds: Vec::new(), calm }
+        Self { draw, drill, stack, survey, activity: &survey.activity, tuning, kinds: Vec::new(), calm }
     }
 
     /// `commands` are the moments at which the drill runs one.

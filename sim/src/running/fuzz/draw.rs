@@ -46,7 +46,7 @@ pub(super) fn is_drawn(verb: &Verb, words: &Dialect) -> bool {
     let survives = |severe| words.survives.contains(&severe);
     match verb.name {
         "restart" | "add_node" => false,
-        "run" | "failover" | "read_only" if words.capabilities.programs => false,
+        "run" | "failover" | "read_only" | "hang" if words.capabilities.programs => false,
         "corrupt_frames" => survives(Severe::CorruptMessages),
         "replay_frames" => survives(Severe::ReplayedMessages),
         name if SEVERE.contains(&name) && words.capabilities.programs => false,

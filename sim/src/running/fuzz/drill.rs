@@ -12,6 +12,7 @@ use crate::model::file::Table;
 use crate::model::scenario::{
     Action, Breakpoint, CHECKED, ClientLoad, Dialect, DrillSpec, FuzzOptions, Host, Start, Target, made_up,
 };
+use crate::model::text::Secrets;
 
 /// Fewest and most hosts of a drawn drill.
 const HOSTS: (u64, u64) = (2, 6);
@@ -136,6 +137,7 @@ fn blank(hosts: Vec<Host>) -> DrillSpec {
         may_run_longer: false,
         input_seed: None,
         purpose: None,
+        secrets_of_nodes: Secrets::default(),
         files: Vec::new(),
     }
 }

@@ -8,7 +8,7 @@ use std::time::Duration;
 use firedrill_world::HostIx;
 
 use super::settings::{HostSettings, clients};
-use super::situations::{Condition, Course, SITUATIONS, Situation};
+use super::situations::{Condition, Course, Replicas, SITUATIONS, Situation};
 use super::survey::{Phase, Survey};
 use super::timing::EXTENSION_MAX;
 use crate::model::file::Value;
@@ -29,6 +29,12 @@ pub(crate) struct Pair {
     /// The replicas that may get the fault.
     pub(super) hosts: Vec<HostIx>,
     pub(super) is_of_dependency: bool,
+    /// The hosts that have to lose power together with the service, for a shared volume to lose anything.
+    pub(super) volume_sharers: Vec<HostIx>,
+    /// One of those that the file does not allow to lose power. `volume_sharers` is empty then.
+    pub(crate) spared_sharer: Option<String>,
+    /// The services that it kept calling in the survey.
+    pub(super) callees: Vec<String>,
     /// Why no drill tries it, if none does.
     pub(crate) obstacle: Option<&'static str>,
 }
@@ -44,15 +50,17 @@ impl Pair {
             situation: self.situation(),
             verb: self.verb.name,
             loses_members: self.situation.course.loses_members(),
+            adds_power_loss: self.situation.course.adds_power_loss(),
+            callees: self.callees.clone(),
         }
     }
 }
 
 /// Hosts that run the same program.
-struct Group<'a> {
-    name: &'a str,
-    hosts: Vec<HostIx>,
-    service: Option<&'a Service>,
+pub(super) struct Group<'a> {
+    pub(super) name: &'a str,
+    pub(super) hosts: Vec<HostIx>,
+    pub(super) service: Option<&'a Service>,
 }
 
 /// What decides the pairs of a campaign.
@@ -89,7 +97,7 @@ impl<'a> Rota<'a> {
         groups.iter().map(|group| group.name.to_owned()).collect()
     }
 
-    fn groups(self) -> Vec<Group<'a>> {
+    pub(super) fn groups(self) -> Vec<Group<'a>> {
         let clients = clients(self.like);
         let mut groups: Vec<Group<'a>> = Vec::new();
 
@@ -163,7 +171,41 @@ impl<'a> Rota<'a> {
             _ => None,
         };
         let is_of_dependency = self.holds(Condition::Dependency, group);
-        Some(Pair { is_of_dependency, service: group.name.to_owned(), situation, verb, hosts, obstacle })
+        let mut volume_sharers = if situation.replicas == Replicas::Machine {
+            self.volume_sharers(group).to_vec()
+        } else {
+            Vec::new()
+        };
+        let may_lose_power = |host: &HostIx| {
+            self.tuning.admits("kill", *host)
+                && self.like.stack.as_ref().is_none_or(|stack| stack.admits("kill", *host))
+        };
+        let spared = volume_sharers.iter().copied().find(|host| !may_lose_power(host));
+        if spared.is_some() {
+            volume_sharers.clear();
+        }
+
+        Some(Pair {
+            service: group.name.to_owned(),
+            situation,
+            verb,
+            hosts,
+            is_of_dependency,
+            volume_sharers,
+            spared_sharer: spared
+                .filter(|_| !self.is_disposable(group))
+                .map(|host| self.like.name_of(host).to_owned()),
+            callees: self.survey.map(|survey| survey.steady_callees(&group.hosts)).unwrap_or_default(),
+            obstacle,
+        })
+    }
+
+    pub(super) fn volume_sharers(self, group: &Group<'_>) -> &'a [HostIx] {
+        self.survey.and_then(|survey| survey.work_of(group.name)).map_or(&[], |work| &work.volume_sharers)
+    }
+
+    pub(super) fn is_disposable(self, group: &Group<'_>) -> bool {
+        HostSettings::of_all(self.like).nth(group.hosts[0].0).is_some_and(|settings| settings.is_disposable)
     }
 
     fn targets(self, situation: &Situation, verb: &Verb, group: &Group<'_>) -> Vec<HostIx> {

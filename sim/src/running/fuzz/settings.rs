@@ -12,11 +12,13 @@ pub(super) struct HostSettings<'a> {
     pub(super) ends: bool,
     /// The severe faults that it claims to survive.
     pub(super) survives: Vec<&'a str>,
+    /// Whether it may lose all its data.
+    pub(super) is_disposable: bool,
 }
 
 impl<'a> HostSettings<'a> {
     pub(super) fn of_all(scenario: &'a DrillSpec) -> impl Iterator<Item = Self> {
-        scenario.hosts.iter().map(|host| {
+        scenario.hosts.iter().enumerate().map(|(index, host)| {
             let value = |key| {
                 let own = scenario.config_for.get(&host.name).and_then(|config| config.get(key));
                 own.or(scenario.config.get(key)).map(|entry| &entry.node.value)
@@ -26,7 +28,15 @@ impl<'a> HostSettings<'a> {
             let survives = listed.iter().filter_map(|node| {
                 if let Value::Text(name) = &node.value { Some(name.as_str()) } else { None }
             });
-            Self { ends: value("ends") == Some(&Value::Bool(true)), survives: survives.collect() }
+            let service = scenario.stack.as_ref().and_then(|stack| stack.service_of(HostIx(index)));
+            let of_service = service.and_then(|service| service.table.get("disposable"));
+            let disposable = of_service.map(|entry| &entry.node.value).or(value("disposable"));
+
+            Self {
+                ends: value("ends") == Some(&Value::Bool(true)),
+                survives: survives.collect(),
+                is_disposable: disposable == Some(&Value::Bool(true)),
+            }
         })
     }
 }
@@ -46,7 +56,7 @@ pub(super) fn sole_survivors(scenario: &DrillSpec, action: &Action) -> Option<Ve
 }
 
 /// The hosts that make the load: clients, the driver, and nodes that are a test of the others.
-pub(super) fn clients(scenario: &DrillSpec) -> Vec<HostIx> {
+pub(crate) fn clients(scenario: &DrillSpec) -> Vec<HostIx> {
     let is_client = |host, settings: &HostSettings<'_>| match scenario
         .stack
         .as_ref()

@@ -10,6 +10,10 @@ use crate::model::scenario::{Action, Value};
 pub(super) struct Situation {
     /// Its name in reports.
     pub(super) name: &'static str,
+    /// What happens, in a line for the page of a campaign.
+    about: &'static str,
+    /// Whether its purpose is to test that callers connect again. That needs no check which notices lost data.
+    pub(super) tests_reconnection: bool,
     /// The first of these verbs that the file allows is used.
     pub(super) verbs: &'static [&'static str],
     /// Adds the values of the verb, other than its target.
@@ -81,6 +85,8 @@ pub(super) enum Replicas {
     Varying,
     /// The holder of a role, such as the leader. If there is none, or the strike needs a host's name, this is `Varying`.
     RoleHolder,
+    /// `Varying`, unless the service writes to a shared volume. Then some strikes take all hosts that mount it.
+    Machine,
     /// The same one throughout the drill.
     One,
     All,
@@ -117,14 +123,23 @@ impl Course {
         matches!(self, Self::LoseBusiest | Self::LoseOthers)
     }
 
+    /// Whether a power loss follows the fault, to show what that did.
+    pub(super) const fn adds_power_loss(self) -> bool {
+        matches!(self, Self::ThenPowerLoss | Self::DuringStart)
+    }
+
     /// Whether commands and other faults may come in the same drill.
     pub(super) const fn mixes(self) -> bool {
         !self.loses_members() && !matches!(self, Self::WithoutLoad | Self::FirstStart)
     }
 }
 
+pub(crate) const POWER_LOSS: &str = "power loss";
+
 const USUAL: Situation = Situation {
     name: "",
+    about: "",
+    tests_reconnection: false,
     verbs: &[],
     values: |action, _| action,
     conditions: &[],
@@ -150,22 +165,31 @@ const LOST_MEMBER: Situation =
 
 /// In the order of a report.
 pub(super) const SITUATIONS: &[Situation] = &[
-    Situation { name: "deploy", verbs: &["stop"], ..OUTAGE },
+    Situation {
+        name: "deploy",
+        about: "The program is asked to stop, and is started again.",
+        verbs: &["stop"],
+        ..OUTAGE
+    },
     Situation {
         name: "crash",
+        about: "The program is killed, and its machine stays up.",
         on_turmoil: Some(TestFault::Crash),
         verbs: &["crash"],
         values: sometimes_only_a_worker,
         ..OUTAGE
     },
     Situation {
-        name: "power loss",
+        name: POWER_LOSS,
+        about: "The machine loses power, and may lose what it has not synced.",
+        replicas: Replicas::Machine,
         on_turmoil: Some(TestFault::PowerLoss),
         verbs: &["kill", "restart"],
         ..OUTAGE
     },
     Situation {
         name: "interrupted first start",
+        about: "The machine goes down during its first start, and again during the next.",
         on_turmoil: Some(TestFault::Crash),
         verbs: &["kill", "crash"],
         conditions: &[Condition::BootsInDrill],
@@ -173,9 +197,17 @@ pub(super) const SITUATIONS: &[Situation] = &[
         course: Course::FirstStart,
         ..USUAL
     },
-    Situation { name: "long pause", verbs: &["pause"], strikes: 2, length: Length::Long, ..USUAL },
+    Situation {
+        name: "long pause",
+        about: "The program is suspended for longer than most leases and timeouts last.",
+        verbs: &["pause"],
+        strikes: 2,
+        length: Length::Long,
+        ..USUAL
+    },
     Situation {
         name: "long partition",
+        about: "The host is cut off for longer than most leases and timeouts last.",
         on_turmoil: Some(TestFault::Partition),
         verbs: &["isolate", "partition"],
         conditions: &[Condition::HasPeers, Condition::UsesNetwork],
@@ -185,6 +217,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     },
     Situation {
         name: "clock forward",
+        about: "The wall clock jumps forward by minutes or by a day.",
         on_turmoil: Some(TestFault::ClockStep),
         verbs: &["clock_step"],
         values: |action, draw| action.with("by", Value::Offset(clock_step_us(draw))),
@@ -192,14 +225,21 @@ pub(super) const SITUATIONS: &[Situation] = &[
     },
     Situation {
         name: "clock back",
+        about: "The wall clock jumps back by minutes or by a day.",
         on_turmoil: Some(TestFault::ClockStep),
         verbs: &["clock_step"],
         values: |action, draw| action.with("by", Value::Offset(-clock_step_us(draw))),
         ..USUAL
     },
-    Situation { name: "starved threads", verbs: &["starve"], ..LASTING },
+    Situation {
+        name: "starved threads",
+        about: "Single threads get no processor for up to two seconds.",
+        verbs: &["starve"],
+        ..LASTING
+    },
     Situation {
         name: "lost request",
+        about: "A connection fails before the service has received the request.",
         on_turmoil: Some(TestFault::CutInbound),
         conditions: &[Condition::IsCalled],
         course: Course::RequestInFlight,
@@ -207,6 +247,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     },
     Situation {
         name: "lost reply",
+        about: "The service carries out a request, and its caller never gets the reply.",
         on_turmoil: Some(TestFault::CutOutbound),
         conditions: &[Condition::Replies],
         course: Course::ReplyInFlight,
@@ -214,6 +255,8 @@ pub(super) const SITUATIONS: &[Situation] = &[
     },
     Situation {
         name: "broken reconnect",
+        about: "A connection is reset, and so is the handshake of the next one.",
+        tests_reconnection: true,
         conditions: &[Condition::IsCalled],
         strikes: 6,
         course: Course::AgainInHandshake,
@@ -222,6 +265,8 @@ pub(super) const SITUATIONS: &[Situation] = &[
     // A later strike at the other end of a connection would close it.
     Situation {
         name: "half-open connection",
+        about: "One end drops its connections, and the other end is not told.",
+        tests_reconnection: true,
         verbs: &["half_open"],
         conditions: &[Condition::UsesNetwork],
         replicas: Replicas::One,
@@ -230,6 +275,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     // These three act on incoming data, so they test the receiver.
     Situation {
         name: "late message",
+        about: "Data on one connection is delayed, so that later data overtakes it.",
         on_turmoil: Some(TestFault::Latency),
         verbs: &["delay_connection"],
         values: |action, draw| action.with("by", draw.span(100, 1)),
@@ -238,20 +284,29 @@ pub(super) const SITUATIONS: &[Situation] = &[
     },
     Situation {
         name: "split message",
+        about: "Messages arrive in pieces, so a read returns only part of one.",
         verbs: &["short_reads"],
         conditions: &[Condition::Tested, Condition::UsesNetwork],
         ..LASTING
     },
     Situation {
         name: "truncated message",
+        about: "The start of a message arrives, and then its connection is reset.",
         verbs: &["reset_mid_message"],
         conditions: &[Condition::Tested, Condition::UsesNetwork],
         ..LASTING
     },
     // For programs, "late message" covers this.
-    Situation { name: "reordered messages", on_turmoil: Some(TestFault::Reordering), ..LASTING },
+    Situation {
+        name: "reordered messages",
+        about: "Messages arrive in another order than they were sent in.",
+        on_turmoil: Some(TestFault::Reordering),
+        ..LASTING
+    },
     Situation {
         name: "DNS failure",
+        about: "The service restarts while the names of other hosts do not resolve.",
+        tests_reconnection: true,
         verbs: &["dns_failure"],
         conditions: &[Condition::Tested, Condition::Calls],
         strikes: 1,
@@ -261,6 +316,8 @@ pub(super) const SITUATIONS: &[Situation] = &[
     // `stop` comes first, because only refused connections use up a client's retries quickly.
     Situation {
         name: "long outage",
+        about: "The dependency is down for longer than most clients retry.",
+        tests_reconnection: true,
         verbs: &["stop", "kill"],
         conditions: &[Condition::Dependency],
         strikes: 1,
@@ -270,6 +327,8 @@ pub(super) const SITUATIONS: &[Situation] = &[
     },
     Situation {
         name: "outage while idle",
+        about: "The dependency restarts while no client sends requests.",
+        tests_reconnection: true,
         verbs: &["stop", "crash", "kill"],
         conditions: &[Condition::Dependency, Condition::HasClientPrograms],
         strikes: 2,
@@ -278,10 +337,21 @@ pub(super) const SITUATIONS: &[Situation] = &[
         course: Course::WithoutLoad,
         ..USUAL
     },
-    Situation { name: "busiest member lost", course: Course::LoseBusiest, ..LOST_MEMBER },
-    Situation { name: "other member lost", course: Course::LoseOthers, ..LOST_MEMBER },
+    Situation {
+        name: "busiest member lost",
+        about: "The replica that answers most loses power, and stays down.",
+        course: Course::LoseBusiest,
+        ..LOST_MEMBER
+    },
+    Situation {
+        name: "other member lost",
+        about: "Another replica loses power, and stays down.",
+        course: Course::LoseOthers,
+        ..LOST_MEMBER
+    },
     Situation {
         name: "failover",
+        about: "The dependency moves to a new address, and the old one stays silent.",
         verbs: &["failover"],
         conditions: &[Condition::Dependency],
         strikes: 2,
@@ -290,24 +360,38 @@ pub(super) const SITUATIONS: &[Situation] = &[
     },
     Situation {
         name: "read-only period",
+        about: "The dependency refuses writes for a while, as a replica does.",
+        tests_reconnection: true,
         verbs: &["read_only"],
         conditions: &[Condition::Dependency],
         strikes: 2,
         ..LASTING
     },
-    Situation { name: "full disk", values: |action, _| action.with("state", "full"), ..DISK },
+    Situation {
+        name: "full disk",
+        about: "Writes fail with ENOSPC, and a power loss may follow.",
+        values: |action, _| action.with("state", "full"),
+        ..DISK
+    },
     // Unlike a paused leader, one with a stalled disk keeps running its timers while the others replace it.
     Situation {
         name: "stalled disk",
+        about: "Syncs hang for a long time, and a power loss may follow.",
         values: |action, _| action.with("state", "stalled"),
         strikes: 2,
         length: Length::Long,
         replicas: Replicas::RoleHolder,
         ..DISK
     },
-    Situation { name: "failed sync", verbs: &["fail_sync"], ..DISK },
+    Situation {
+        name: "failed sync",
+        about: "Syncs fail with EIO and drop their pages, and a power loss may follow.",
+        verbs: &["fail_sync"],
+        ..DISK
+    },
     Situation {
         name: "lying disk",
+        about: "The disk reports syncs that it has not done, and then loses power.",
         values: |action, _| action.with("state", "unsynced"),
         conditions: &[Condition::Survives("unsynced")],
         strikes: 4,
@@ -315,6 +399,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     },
     Situation {
         name: "read error",
+        about: "Reads of files fail with EIO.",
         verbs: &["disk_error"],
         values: |action, _| action.with("only", "read"),
         conditions: &[Condition::Survives("disk_error")],
@@ -322,6 +407,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     },
     Situation {
         name: "write error",
+        about: "Writes to files fail with EIO.",
         verbs: &["disk_error"],
         values: |action, _| action.with("only", "write"),
         conditions: &[Condition::Survives("disk_error")],
@@ -330,6 +416,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     // A program that keeps two copies survives only one strike.
     Situation {
         name: "corrupt file",
+        about: "A bit flips in a file that the program has written.",
         verbs: &["corrupt_file"],
         conditions: &[Condition::Survives("corrupt_file")],
         strikes: 1,
@@ -337,12 +424,18 @@ pub(super) const SITUATIONS: &[Situation] = &[
     },
     Situation {
         name: "truncated file",
+        about: "A file that the program has written loses its end.",
         verbs: &["truncate_file"],
         conditions: &[Condition::Survives("truncate_file")],
         strikes: 1,
         ..DISK
     },
 ];
+
+/// One line on the situation of this name. `None` for a name that only another version has.
+pub(crate) fn describe_situation(name: &str) -> Option<&'static str> {
+    SITUATIONS.iter().find(|situation| situation.name == name).map(|situation| situation.about)
+}
 
 /// From minutes, as after a late NTP correction, to a day.
 fn clock_step_us(draw: &mut Draw<'_>) -> i64 {

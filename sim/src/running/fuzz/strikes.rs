@@ -50,6 +50,8 @@ impl Aim<'_> {
     pub(super) fn strikes(&mut self, pair: &Pair, slots: &[Slot], round: u64) -> Vec<Episode> {
         assert!(!pair.hosts.is_empty(), "the rota gives no turn to a pair without targets");
 
+        self.activity = self.survey.activity_of(&pair.hosts);
+
         let mut episodes = Vec::new();
         for &slot in slots {
             let mut strike = Strike::default();
@@ -130,7 +132,17 @@ impl Aim<'_> {
         let host = match pair.situation.replicas {
             Replicas::All => return Target::Hosts(pair.hosts.clone()),
             Replicas::One => return Target::Hosts(vec![in_turn(round)]),
-            Replicas::Varying | Replicas::RoleHolder => in_turn(round + u64::from(slot.index)),
+            Replicas::Machine
+                if !pair.volume_sharers.is_empty() && !comes_again(pair.situation.course, slot) =>
+            {
+                let mut hosts = [&pair.hosts[..], &pair.volume_sharers].concat();
+                hosts.sort_unstable();
+                hosts.dedup();
+                return Target::Hosts(hosts);
+            }
+            Replicas::Varying | Replicas::RoleHolder | Replicas::Machine => {
+                in_turn(round + u64::from(slot.index))
+            }
         };
 
         // The steps that follow have to name the same hosts.
@@ -217,7 +229,7 @@ impl Aim<'_> {
             .filter(|cut| pair.hosts.iter().all(|host| self.hosts(cut).contains(host)));
 
         // A service that syncs has carried out a write, and those replies matter most.
-        let mut syncs = self.survey.activity.of_hosts(&pair.hosts);
+        let mut syncs = self.activity.of_hosts(&pair.hosts);
         syncs.retain(|routine| routine.operation == Operation::Sync);
         let sync = self.routine(&syncs);
 
@@ -246,7 +258,7 @@ impl Aim<'_> {
         let clients: Vec<HostIx> = stack.client_programs().flat_map(|client| client.hosts.clone()).collect();
 
         // Shortly before its next request, a client has none outstanding.
-        let routines = self.survey.activity.of_hosts(&clients);
+        let routines = self.activity.of_hosts(&clients);
         let request = routines.into_iter().find(|routine| routine.operation == Operation::Send);
         let start =
             self.after(request, request.map_or(Duration::ZERO, |request| request.period * 9 / 10), slot);
@@ -261,7 +273,7 @@ impl Aim<'_> {
     fn lose_members(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot) {
         let Some(service) = self.stack.and_then(|stack| stack.service_of(pair.hosts[0])) else { return };
         let answers = |host: &HostIx| -> u64 {
-            let routines = self.survey.activity.of_hosts(&[*host]);
+            let routines = self.activity.of_hosts(&[*host]);
             routines
                 .iter()
                 .filter(|routine| routine.operation == Operation::Answer)

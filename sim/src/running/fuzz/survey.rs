@@ -3,6 +3,7 @@
 //! Absent: any knowledge of a server. A point is known by its operation and by the shape of its path, port or line.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use firedrill_world::{HostIx, micros};
@@ -12,19 +13,23 @@ use super::draw::{at, calm_ms};
 use super::settings::clients;
 use super::stack::offered;
 use crate::model::ordering::{Gather, OrderByKey};
-use crate::model::record::{Call, EventKind, Record, UsualRequest};
+use crate::model::record::{Call, CallerSpan, EventKind, Record, ServiceWork, UsualRequest};
+use crate::model::scenario::stack::Service;
 use crate::model::scenario::{Action, Dialect, DrillSpec, Operation, RESUMES, Resumes, STAYS_UP, Target};
 
 /// How long the programs are watched after their restart.
 const RECOVERY: Duration = Duration::from_secs(5);
 /// No budget ends the survey, so it sees only the beginning of a long drill.
-const OBSERVED_MAX: Duration = Duration::from_secs(60);
+pub(super) const OBSERVED_MAX: Duration = Duration::from_secs(60);
 /// What a host does more often than this is routine.
 const RARE_MAX: usize = 4;
 /// How many of a point's moments are kept for each host.
 const MOMENTS_MAX: usize = 16;
 /// How many kinds of request are judged for each listener. Every finding lists them.
 const KINDS_MAX: usize = 12;
+
+/// Fewer requests than this may only open a subscription, after which the service works without being asked.
+const SHORT_WORK_REQUESTS: u64 = 8;
 
 /// The fewest and most characters by which a line is known.
 const PHRASE: (usize, usize) = (8, 48);
@@ -59,8 +64,15 @@ impl Point {
 pub(crate) struct Survey {
     pub(super) points: Vec<Point>,
     pub(super) activity: Activity,
+    /// The activity during the work of each service that is idle for much of the drill, with the hosts of that service.
+    short_activities: Vec<(Vec<HostIx>, Activity)>,
+    pub(super) services: Vec<ServiceWork>,
     /// What its services have answered.
-    resumes: Resumes,
+    pub(super) usual_requests: Vec<UsualRequest>,
+    /// Whether built-in clients or a driver made requests.
+    pub(super) has_history: bool,
+    /// How long it ran without a fault.
+    limit_us: u64,
 }
 
 impl Survey {
@@ -106,7 +118,16 @@ impl Survey {
             .iter()
             .map(|call| Call { object: shape(call), site: String::new(), ..*call })
             .collect();
-        let activity = Activity::of(&calls, &clients(like), booted_us..=limit_us.saturating_sub(1));
+        let in_service_us = booted_us..=limit_us.saturating_sub(1);
+        let activity = Activity::of(&calls, &clients(like), in_service_us.clone());
+
+        let mut short_activities = Vec::new();
+        for service in like.stack.iter().flat_map(|stack| &stack.services) {
+            if let Some(work_us) = short_work(like, record, service, &activity) {
+                let during_work = Activity::during(&calls, in_service_us.clone(), Some(work_us));
+                short_activities.push((service.hosts.clone(), during_work));
+            }
+        }
         let calls = calls.into_iter().map(|call| (call.at_us, call.host, call.operation, call.object));
         let mut points: BTreeMap<_, BTreeMap<usize, Vec<u64>>> = BTreeMap::new();
         for (at_us, host, operation, object) in calls.chain(lines) {
@@ -140,14 +161,45 @@ impl Survey {
             let is_news = !at_boot.contains(&(point.object.clone(), hosts(point)));
             point.operation != Operation::Log || point.is_rare() && (is_of_a_role || is_news)
         });
-        Self { points, activity, resumes: most_frequent(&record.usual_requests) }
+        Self {
+            points,
+            activity,
+            short_activities,
+            services: record.services.clone(),
+            usual_requests: record.usual_requests.clone(),
+            has_history: !record.history.entries.is_empty(),
+            limit_us,
+        }
+    }
+
+    /// The activity at which the faults of these replicas aim.
+    pub(super) fn activity_of(&self, hosts: &[HostIx]) -> &Activity {
+        let is_theirs = |replicas: &[HostIx]| hosts.iter().all(|host| replicas.contains(host));
+        let short = self.short_activities.iter().find(|(replicas, _)| is_theirs(replicas));
+        short.map_or(&self.activity, |(_, activity)| activity)
+    }
+
+    pub(super) fn work_of(&self, service: &str) -> Option<&ServiceWork> {
+        self.services.iter().find(|work| work.name == service)
+    }
+
+    /// Whether a caller's requests went on into the last third of the drill.
+    pub(super) const fn is_steady(&self, caller: &CallerSpan) -> bool {
+        caller.requests > 1 && caller.last_us > self.limit_us / 3 * 2
+    }
+
+    /// The services that these hosts kept calling.
+    pub(super) fn steady_callees(&self, hosts: &[HostIx]) -> Vec<String> {
+        let is_theirs = |caller: &CallerSpan| hosts.contains(&caller.host) && self.is_steady(caller);
+        let callees = self.services.iter().filter(|work| work.callers.iter().any(is_theirs));
+        callees.map(|work| work.name.clone()).collect()
     }
 
     /// What a random drill has to answer again. A file that accepts services which do not recover gets no such rule.
     pub(super) fn resumes(&self, drill: &DrillSpec) -> Option<Resumes> {
         let is_waived =
             [RESUMES.name, STAYS_UP.name, "ready"].iter().any(|rule| drill.off.contains_key(*rule));
-        (drill.is_stack() && !is_waived).then(|| self.resumes.clone())
+        (drill.is_stack() && !is_waived).then(|| most_frequent(&self.usual_requests))
     }
 
     /// The points at which any of these hosts did this, in any phase.
@@ -167,8 +219,40 @@ impl Survey {
                 && hosts != [routine.host]
                 && self.points_of(hosts, Operation::Answer).any(|answer| answer.object == routine.object)
         };
-        self.activity.routines.iter().filter(is_request).collect()
+        self.activity_of(hosts).routines.iter().filter(is_request).collect()
     }
+}
+
+/// The first and the last request of a service, if they span much less than the work of the whole stack.
+fn short_work(
+    like: &DrillSpec,
+    record: &Record,
+    service: &Service,
+    whole: &Activity,
+) -> Option<RangeInclusive<u64>> {
+    let mut spans = record.services.iter().find(|work| work.name == service.name)?.callers.clone();
+    if spans.is_empty() {
+        // Nobody calls a worker, whose work is the requests that it sends.
+        let all = record.services.iter().flat_map(|work| &work.callers);
+        spans.extend(all.filter(|caller| service.hosts.contains(&caller.host)));
+    }
+    let first_us = spans.iter().map(|span| span.first_us).min()?;
+    let last_us = spans.iter().map(|span| span.last_us).max()?;
+
+    let limit = like.time_limit.min(OBSERVED_MAX);
+    let whole_takes = whole.short_work.as_ref().map_or(limit, |work| *work.end() - *work.start());
+    let is_short = last_us - first_us < micros(whole_takes) / 4 * 3;
+
+    // Random drills run the file's commands at other times than the survey does.
+    let has_commands = like.stack.as_ref().is_some_and(|stack| !stack.commands.is_empty());
+    let may_follow_command = has_commands && first_us >= micros(limit / 2);
+
+    let requests: u64 = spans.iter().map(|span| span.requests).sum();
+    let keeps_sending =
+        whole.of_hosts(&service.hosts).iter().any(|routine| routine.operation.is_on_network());
+    let is_subscription = requests < SHORT_WORK_REQUESTS && keeps_sending;
+
+    (is_short && !may_follow_command && !is_subscription).then_some(first_us..=last_us)
 }
 
 fn most_frequent(requests: &[UsualRequest]) -> Resumes {

@@ -69,6 +69,9 @@ impl TestRota<'_> {
                     verb,
                     hosts,
                     is_of_dependency: false,
+                    volume_sharers: Vec::new(),
+                    spared_sharer: None,
+                    callees: Vec::new(),
                     obstacle,
                 });
             }

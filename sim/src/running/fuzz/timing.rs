@@ -96,7 +96,7 @@ impl<'a> Aim<'a> {
             _ => self.draw.one_of(&[Moment::BetweenCalls, Moment::AtCall]),
         };
 
-        let mut routines = self.survey.activity.of_hosts(hosts);
+        let mut routines = self.activity.of_hosts(hosts);
         let (routine, delay) = match moment {
             Moment::InRequest if let Some(request) = self.request_to(hosts) => {
                 (Some(request), self.share(request.latency, (30, 95)))
@@ -146,7 +146,7 @@ impl<'a> Aim<'a> {
 
     /// A start at one call of a routine, or at a fixed time if there is none.
     pub(super) fn after(&mut self, routine: Option<&Routine>, delay: Duration, slot: Slot) -> Start<Trigger> {
-        let short_work = self.survey.activity.short_work.as_ref();
+        let short_work = self.activity.short_work.as_ref();
         let Some(routine) = routine else {
             return Start::At(short_work.map_or(slot.from, |work| self.moment(*work.start(), *work.end())));
         };

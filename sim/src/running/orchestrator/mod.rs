@@ -106,6 +106,11 @@ pub trait Orchestrator<M: Machine> {
     /// A phase begins.
     fn enter(&mut self, phase: Phase, sim: &mut Sim<M>);
 
+    /// The other hosts that mount a shared volume which this host has changed since the set-up.
+    fn volume_sharers(&self, _writer: HostIx) -> Vec<HostIx> {
+        Vec::new()
+    }
+
     /// Keeps clients at work in the next recovery, until they are released.
     fn hold_clients(&mut self) {}
 

@@ -136,8 +136,8 @@ pub enum BlindSpot {
     RedirectedAssertions,
     /// The program has failed while a service that it depends on was booting, and gets another start.
     EarlyStart,
-    /// A program has synced a file that no power loss affects.
-    SharedSync,
+    /// A power loss has spared unsynced writes on a shared volume, because another host that mounts it kept running.
+    SparedVolume,
     /// The process of this name was killed inside the handler of a fatal signal.
     HangingHandler(String),
     /// A thread repeats a failing or empty system call without sleeping.

@@ -107,6 +107,7 @@ fn subject_hash(scenario: &DrillSpec) -> u128 {
         finding: _,
         may_run_longer: _,
         purpose: _,
+        secrets_of_nodes: _,
     } = scenario;
 
     let config: Vec<_> = config.entries.iter().filter(|entry| entry.key != SHARED_BOOT).collect();

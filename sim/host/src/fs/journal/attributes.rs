@@ -37,11 +37,14 @@ impl FileSystem {
             return;
         }
 
-        let change =
-            AttributeChange { moment: self.journal.tick(), pin: self[ino].pin(), old: self.attributes(ino) };
-        self.journal.attributes.push_back(change);
-        if self.journal.attributes.len() > NAME_CHANGES_MAX {
-            self.journal.attributes.pop_front();
+        let pin = self[ino].pin();
+        let old = self.attributes(ino);
+
+        let journal = self.journal_for_change(ino);
+        let moment = journal.tick();
+        journal.attributes.push_back(AttributeChange { moment, pin, old });
+        if journal.attributes.len() > NAME_CHANGES_MAX {
+            journal.attributes.pop_front();
         }
     }
 

@@ -187,14 +187,14 @@ fn last_change_of_layout(file: &Unsynced, range: &Range<u64>) -> Option<Moment> 
 impl FileSystem {
     /// A program has started the writeback of a file. That promises nothing, and leaves `auto_da_alloc` no reason to flush.
     pub(crate) fn note_early_writeback(&mut self, ino: Ino) {
-        if let Some(file) = self.journal.files.get_mut(&ino) {
+        if let Some(file) = self.journal_of(ino).files.get_mut(&ino) {
             file.allocation.note_writeback();
         }
     }
 
     /// Mirrors `ext4_release_file`, which flushes a file that was truncated and written anew.
     pub(crate) fn note_close(&mut self, ino: Ino) {
-        let journal = &mut self.journal;
+        let journal = self.journal_of(ino);
         if let Some(file) = journal.files.get_mut(&ino).filter(|file| file.allocation.is_emptied) {
             file.allocation.start_flush(journal.next, journal.timers.now);
             file.allocation.is_emptied = false;

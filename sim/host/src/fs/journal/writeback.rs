@@ -6,7 +6,7 @@ use std::collections::VecDeque;
 
 use firedrill_world::{Duration, Instant, Rng};
 
-use super::{Fate, Loss, Moment, Promises};
+use super::{Fate, Journal, Loss, Moment, Promises};
 use crate::fs::FileSystem;
 
 /// The mount option `commit` of ext4.
@@ -36,25 +36,18 @@ pub(super) struct Timers {
     awaiting_writeback: VecDeque<Mark>,
 }
 
-impl FileSystem {
-    /// Takes the time from the kernel's monotonic clock.
-    pub(crate) const fn set_uptime(&mut self, now: Instant) {
-        self.journal.timers.now = now.after(self.journal.timers.offset);
-    }
-
-    /// Makes durable what changed long enough before `now`. Returns whether it is time to collect the dirty pages of views.
-    pub(crate) fn pass_time(&mut self, now: Instant) -> bool {
-        self.set_uptime(now);
-        let journal = &mut self.journal;
-        if journal.is_held_back {
+impl Journal {
+    /// Makes durable what changed long enough ago. Returns whether a commit interval has ended.
+    fn write_back_aged(&mut self) -> bool {
+        if self.is_held_back {
             return false;
         }
 
-        let timers = &mut journal.timers;
+        let timers = &mut self.timers;
         let now = timers.now;
-        if timers.last_marked != journal.next {
-            timers.last_marked = journal.next;
-            timers.awaiting_commit.push_back(Mark { at: now, moment: journal.next });
+        if timers.last_marked != self.next {
+            timers.last_marked = self.next;
+            timers.awaiting_commit.push_back(Mark { at: now, moment: self.next });
         }
 
         let mut committed = None;
@@ -71,13 +64,30 @@ impl FileSystem {
         }
 
         if let Some(moment) = committed {
-            journal.keep_names(moment);
-            journal.commit_by_timer(moment);
+            self.keep_names(moment);
+            self.commit_by_timer(moment);
         }
         if let Some(moment) = written {
-            journal.keep_files(moment);
+            self.keep_files(moment);
         }
         committed.is_some()
+    }
+}
+
+impl FileSystem {
+    /// Takes the time from the kernel's monotonic clock.
+    pub(crate) fn set_uptime(&mut self, now: Instant) {
+        self.journal.timers.now = now.after(self.journal.timers.offset);
+        self.advance_volumes(now.since(Instant::ZERO));
+    }
+
+    /// Makes durable what changed long enough before `now`. Returns whether it is time to collect the dirty pages of views.
+    pub(crate) fn pass_time(&mut self, now: Instant) -> bool {
+        self.set_uptime(now);
+
+        let mut has_committed = false;
+        self.for_each_journal(|journal| has_committed |= journal.write_back_aged());
+        has_committed
     }
 
     /// When [`Self::pass_time`] has to be called at the latest. Only views need a running kernel; the rest can wait for the power loss.
@@ -110,10 +120,12 @@ impl FileSystem {
         let is_first = !std::mem::replace(&mut self.has_started, true);
         if std::mem::take(&mut self.journal.is_vacant) || is_first {
             self.journal.timers.offset = self.journal.timers.now.since(Instant::ZERO);
+            self.start_volumes((promises, fate), None, rng);
             return Loss::default();
         }
 
-        let loss = self.lose_power(promises, fate, rng);
+        let mut loss = self.lose_power(promises, fate, rng);
+        self.start_volumes((promises, fate), Some(&mut loss), rng);
         self.mount_volatile();
         loss
     }

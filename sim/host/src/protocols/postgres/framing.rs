@@ -68,9 +68,9 @@ impl Messages {
 pub(super) enum Startup {
     /// SSLRequest or GSSENCRequest. If the server declines, another first packet follows.
     Encryption,
-    /// StartupMessage.
+    /// The StartupMessage, which opens a session.
     Session,
-    /// CancelRequest.
+    /// A CancelRequest, which has its own connection and gets no reply.
     Cancel,
 }
 

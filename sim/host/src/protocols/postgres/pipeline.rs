@@ -118,7 +118,7 @@ impl Pipeline {
         }
     }
 
-    /// ReadyForQuery.
+    /// The server has sent ReadyForQuery, which ends a simple query or answers a Sync.
     pub(super) fn ready(&mut self, exchanges: &mut Exchanges<'_>) -> Result<(), Fallback> {
         let has_failed = std::mem::take(&mut self.has_failed);
         let mut unreported_error = self.unreported_error.take();

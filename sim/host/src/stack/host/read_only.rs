@@ -25,13 +25,21 @@ pub(super) struct ReadOnly {
 
 impl Host {
     pub(super) fn begin_read_only(&mut self, fault: FaultId, effects: &Effects<Self>) {
-        if self.config.read_only_mode.is_some() {
+        if let Some(mode) = &self.config.read_only_mode {
             self.read_only.faults.insert(fault);
+            self.kernel.net.diverted_to = mode.port;
             return;
         }
 
         let how = "has no `read_only_mode`; add one with the commands `enter` and `leave`".to_owned();
         self.report(NodeReport::Ended(Task::ReadOnly(true), Ending { how, ..Ending::default() }), effects);
+    }
+
+    pub(super) fn end_read_only(&mut self, fault: FaultId) {
+        self.read_only.faults.remove(&fault);
+        if self.read_only.faults.is_empty() {
+            self.kernel.net.diverted_to = None;
+        }
     }
 
     /// Queues the command that changes the mode, if one is needed and can run.

@@ -311,6 +311,7 @@ impl Host {
         }
         self.supervisor.was_ready = false;
         self.is_ready = self.config.ready.is_none();
+        self.is_hung = false;
         self.read_only.is_entered = false;
         self.read_only.failures = 0;
         self.supervisor.started_at = Some(self.kernel.clock.now());

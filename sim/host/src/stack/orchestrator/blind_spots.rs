@@ -34,10 +34,10 @@ pub(super) fn finding(host: &str, spot: &BlindSpot) -> Observation {
                  use `condition: service_healthy` or a restart policy"
             ),
         ),
-        BlindSpot::SharedSync => Observation::Warning(
+        BlindSpot::SparedVolume => Observation::Warning(
             "shared_volume",
             format!(
-                "{host} syncs files on a shared volume, where a power loss loses nothing; to test that, give it a `separate` volume"
+                "{host} kept its unsynced writes on a shared volume through a power loss; they are lost only if all hosts that mount it are down"
             ),
         ),
         BlindSpot::RedirectedAssertions => Observation::Missed(

@@ -274,6 +274,11 @@ impl Page<'_> {
                     "no drill was played to its end".to_owned()
                 } else if report.lacks_crash_points() {
                     format!("nothing failed in {drills}, but not every crash point was tried")
+                } else if let Some(cells) = report.survival.unjudged_but_required() {
+                    format!(
+                        "nothing failed in {drills}, but {} could not be judged, and the file has `require_judged`",
+                        plural(cells, "cell")
+                    )
                 } else if report.basis.unchecked() > 0
                     || (report.missed.is_empty() && report.has_complete_drill())
                 {

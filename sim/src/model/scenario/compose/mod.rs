@@ -22,7 +22,7 @@ pub(crate) use self::project::Project;
 pub use self::volumes::canonical_source;
 pub(super) use self::volumes::{mount_warnings, refuse_unshared};
 use crate::model::file::{
-    Entry, Fields, Key, Kind, Node, Problems, Span, Table, Value, key, need, suggestion, texts,
+    Entry, Fields, Key, Kind, Node, Problems, Span, Table, Value, Written, key, need, suggestion, texts,
 };
 use crate::model::text::Secrets;
 
@@ -61,6 +61,12 @@ pub(crate) fn translate(project: &Project, choices: &Choices<'_>) -> Translation
     sharing::resolve(project, choices, &mut translation);
     translation.composed.secrets = Secrets::new(secrets::find(project));
     translation
+}
+
+/// The secrets of a drill that has no Compose file. What these tables of the drill contain is public.
+pub(super) fn secrets_without_compose<'t>(tables: impl IntoIterator<Item = &'t Table>) -> Secrets {
+    let public: String = tables.into_iter().map(|table| Written::of_table(table).flat()).collect();
+    Secrets::new(secrets::of_working_directory(&public))
 }
 
 /// Lays the services of a stack's sections over those of its Compose file, if it has one.

@@ -3,6 +3,7 @@
 //! Compose does not say which those are. They are the ones that its output has and the Compose file lacks.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 
 use super::project::{Origin, Project, fields, items, text};
 
@@ -22,11 +23,6 @@ pub(super) fn find(project: &Project) -> Vec<String> {
     }
     values.extend(fields(&project.json["configs"]).map(|(_, config)| text(&config["content"]).to_owned()));
 
-    // A password may be a part of a URL or of a script.
-    let lines = values.iter().flat_map(|value| value.lines());
-    let words = lines
-        .clone()
-        .flat_map(|line| line.split(|char: char| char.is_whitespace() || ":/@=&?;,'\"".contains(char)));
     let is_private = |part: &&str| match &project.origin {
         Origin::Resolved { public } => {
             !public.contains(part) && !public.contains(&part.replace('$', "$$")) && *part != "CMD-SHELL"
@@ -36,7 +32,7 @@ pub(super) fn find(project: &Project) -> Vec<String> {
                 && project.services().all(|(name, _)| name != *part)
         }
     };
-    let mut secrets: BTreeSet<String> = lines.chain(words).filter(is_private).map(str::to_owned).collect();
+    let mut secrets: BTreeSet<String> = parts(&values).filter(is_private).map(str::to_owned).collect();
 
     for (_, secret) in fields(&project.json["secrets"]) {
         let content = std::fs::read_to_string(text(&secret["file"]))
@@ -46,6 +42,21 @@ pub(super) fn find(project: &Project) -> Vec<String> {
     }
 
     secrets.into_iter().filter(|secret| secret.trim().len() >= CHARS_MIN).collect()
+}
+
+/// The secrets of a project without Compose, whose programs read the variable files of the working directory themselves.
+/// `public` is the text of the drill.
+pub(super) fn of_working_directory(public: &str) -> Vec<String> {
+    let values = super::variables::values(Path::new(""));
+    let is_private = |part: &&str| part.trim().len() >= CHARS_MIN && !public.contains(part);
+    parts(&values).filter(is_private).map(str::to_owned).collect()
+}
+
+/// The lines of these values and their words, because a password may be a part of a URL or of a script.
+fn parts(values: &[String]) -> impl Iterator<Item = &str> {
+    let is_separator = |char: char| char.is_whitespace() || ":/@=&?;,'\"".contains(char);
+    let lines = values.iter().flat_map(|value| value.lines());
+    lines.clone().chain(lines.flat_map(move |line| line.split(is_separator)))
 }
 
 /// Saved output does not say which variable files it came from, and those may be elsewhere.

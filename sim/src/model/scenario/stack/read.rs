@@ -28,6 +28,10 @@ pub(crate) fn read(sections: &Table, file: Surroundings<'_>, problems: &mut Prob
     let mut expanded = sections.clone();
     let Some(composed) = compose::expand(&mut expanded, problems) else { return stack };
     stack.composed = composed;
+    if sections.get("compose").is_none() {
+        let tables = [sections, file.config].into_iter().chain(file.config_for.values());
+        stack.composed.secrets = compose::secrets_without_compose(tables);
+    }
     compose::refuse_unshared(&expanded, problems);
     stack.composed.warnings.extend(compose::mount_warnings(sections, &expanded));
     super::defaults::expand(&mut expanded, problems);

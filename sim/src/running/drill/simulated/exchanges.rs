@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use firedrill_world::{HostIx, Instant};
 
-use crate::model::record::UsualRequest;
+use crate::model::record::{CallerSpan, UsualRequest};
 use crate::model::scenario::stack::{Section, Stack};
 use crate::model::scenario::{BYTES, Listener};
 use crate::running::orchestrator::{Caller, ExchangeId, Outcome, Request};
@@ -57,6 +57,7 @@ pub(super) struct Open {
     pub(super) kind: Option<usize>,
     pub(super) asked_at: Instant,
     pub(super) caller: Caller,
+    is_from_replica: bool,
     repeatable: Option<Arc<[u8]>>,
 }
 
@@ -65,7 +66,9 @@ pub(super) struct Open {
 pub(super) struct HostWork {
     /// The first and the latest of them.
     pub(super) span: Option<(Instant, Instant)>,
-    /// When it has answered with success.
+    /// The requests of each caller until the first fault.
+    pub(super) callers: BTreeMap<HostIx, CallerSpan>,
+    /// When it has answered a request with success, other than one of its own replicas.
     pub(super) served_at: Vec<Instant>,
     /// Its server errors, and the requests to it that got no reply.
     pub(super) failed: u64,
@@ -115,6 +118,14 @@ impl Exchanges {
         }
     }
 
+    /// A request or a datagram has arrived, and no fault has come yet.
+    pub(super) fn note_caller(&mut self, now: Instant, server: HostIx, caller: HostIx) {
+        let first = CallerSpan { host: caller, requests: 0, first_us: now.as_micros(), last_us: 0 };
+        let span = self.hosts[server.0].callers.entry(caller).or_insert(first);
+        span.requests += 1;
+        span.last_us = now.as_micros();
+    }
+
     pub(super) fn asked(
         &mut self,
         now: Instant,
@@ -127,10 +138,12 @@ impl Exchanges {
 
         let is_judged = !request.may_block && is_judged(stack, server, request.caller);
         let kind = if is_judged { self.position(stack, server, request) } else { None };
-        self.open.insert(
-            key,
-            Open { kind, asked_at: now, caller: request.caller, repeatable: request.repeatable.clone() },
-        );
+        let caller = request.caller;
+        let replicas = stack.service_of(server).map_or(&[][..], |service| &service.hosts);
+        let is_from_replica = matches!(caller, Caller::Host(host) if replicas.contains(&host));
+
+        let repeatable = request.repeatable.clone();
+        self.open.insert(key, Open { kind, asked_at: now, caller, is_from_replica, repeatable });
     }
 
     fn position(&mut self, stack: &Stack, server: HostIx, request: &Request) -> Option<usize> {
@@ -148,7 +161,8 @@ impl Exchanges {
         known.insert(text.to_owned(), self.kinds.len());
         self.kinds.push(Kind {
             listener: Listener { service: service.name.clone(), port: request.port },
-            text: text.to_owned(),
+            // Every finding lists the kinds, and a path or a statement may contain a secret.
+            text: stack.composed.secrets.mask(text).into_owned(),
             answered_at: None,
             failure: None,
             repeatable: None,
@@ -172,7 +186,7 @@ impl Exchanges {
 
         self.hosts[server.0].failed += u64::from(outcome == Outcome::ServerError);
         if outcome == Outcome::Success {
-            self.hosts[server.0].served_at.push(now);
+            self.hosts[server.0].served_at.extend((!open.is_from_replica).then_some(now));
             self.hosts[server.0].successes_in_life += 1;
             if let Caller::Host(caller) = open.caller {
                 self.hosts[caller.0].successes_in_life += 1;
@@ -238,6 +252,7 @@ impl Exchanges {
                     listener: kind.listener.clone(),
                     kind: kind.text.clone(),
                     successes: kind.usual_successes,
+                    is_read: kind.repeatable.is_some(),
                 });
             }
         }

@@ -6,16 +6,16 @@
 
 use std::time::Duration;
 
-use firedrill_world::{Fault, HostIx, HostState, Instant, micros};
+use firedrill_world::{Fault, HostIx, HostState, Instant};
 
 use super::Simulated;
 use super::exchanges::{Failure, Kind, Symptom};
-use crate::model::record::{BrokenRule, EventKind, NoteKind, ServiceWork};
-use crate::model::scenario::stack::{ASSERTION, Section, Service};
+use crate::model::record::BrokenRule;
+use crate::model::scenario::stack::{Section, Service};
 use crate::model::scenario::{BYTES, Listener, RESUMES, Resumes};
 use crate::model::text::say::time;
 use crate::running::drill::levers::Levers as _;
-use crate::running::orchestrator::{Caller, Traffic};
+use crate::running::orchestrator::Caller;
 use crate::running::system::System;
 
 /// How long a failed request is expected to be sent again. The longer time covers a back-off of a minute, and is spent only on a
@@ -24,6 +24,9 @@ const RETRIED_WITHIN: Duration = Duration::from_secs(5);
 const RETRIED_LATE_WITHIN: Duration = Duration::from_secs(65);
 /// How long clients go on for a service that nobody asks.
 const ASKED_WITHIN: Duration = Duration::from_secs(15);
+
+/// A shorter wait for a reply does not count towards the time until a service resumed.
+const NOTICEABLE: Duration = Duration::from_secs(1);
 
 /// A program that was restarted is watched for this long, unless it has had this many successes at either end of a request.
 const WATCHED_FOR: Duration = Duration::from_secs(60);
@@ -36,6 +39,8 @@ pub(in crate::running::drill) struct Outage {
     /// The position of their kind. Refused connections have none.
     kind: Option<usize>,
     latest: Failure,
+    /// How long its oldest request has been waiting. A refusal or an error counts as an endless wait.
+    waited: Duration,
 }
 
 /// The state of the rule in one run.
@@ -44,7 +49,7 @@ pub(super) struct Resumption {
     /// When faults ended.
     since: Option<Instant>,
     /// When each service was last seen in an outage.
-    outages: Vec<(String, Instant)>,
+    pub(super) outages: Vec<(String, Instant)>,
     /// The outages that have outlasted the time for recovery.
     overdue: Vec<Outage>,
     repeats: usize,
@@ -54,30 +59,6 @@ impl<'s, S: System> Simulated<'s, S> {
     /// `None` unless the rule applies to this drill.
     pub(in crate::running::drill) fn resumes(&self) -> Option<&'s Resumes> {
         self.scenario.resumes.as_ref().filter(|_| self.is_on(RESUMES) && self.scenario.is_stack())
-    }
-
-    pub(super) fn note_traffic(&mut self, host: HostIx, traffic: &Traffic) {
-        let now = self.now();
-        let stack = &self.settings.stack;
-
-        match traffic {
-            Traffic::Asked(id, request) => self.exchanges.asked(now, stack, (host, *id), request),
-            Traffic::Ended(id, outcome, _) => {
-                self.exchanges.ended(now, (host, *id), *outcome, self.first_fault)
-            }
-            Traffic::Refused(caller, port) => self.exchanges.refused(now, stack, host, *caller, *port),
-            Traffic::Datagram(to) => self.exchanges.note_work(now, to.unwrap_or(host), Caller::Host(host)),
-            Traffic::Failed(server) => self.exchanges.hosts[server.0].failed += 1,
-            Traffic::Broken(..) => {}
-        }
-
-        if self.options.story {
-            for (caller, kind) in self.lost_replies.note(traffic) {
-                self.tell(Some(caller), EventKind::Kernel(NoteKind::Fault), || {
-                    format!("the reply to `{kind}` was lost")
-                });
-            }
-        }
     }
 
     /// Faults are over, but clients are not told yet.
@@ -112,12 +93,12 @@ impl<'s, S: System> Simulated<'s, S> {
         }
     }
 
-    fn hosts_of(&self, service: &str) -> &[HostIx] {
+    pub(super) fn hosts_of(&self, service: &str) -> &[HostIx] {
         self.settings.stack.service(service).map_or(&[], |service| &service.hosts)
     }
 
     /// The first success of any replica from that moment on.
-    fn first_served(&self, service: &str, from: Instant) -> Option<Instant> {
+    pub(super) fn first_served(&self, service: &str, from: Instant) -> Option<Instant> {
         let first = |host: &HostIx| {
             let served_at = &self.exchanges.hosts[host.0].served_at;
             served_at.get(served_at.partition_point(|at| *at < from)).copied()
@@ -125,7 +106,7 @@ impl<'s, S: System> Simulated<'s, S> {
         self.hosts_of(service).iter().filter_map(first).min()
     }
 
-    fn has_resumed(&self, service: &str) -> bool {
+    pub(super) fn has_resumed(&self, service: &str) -> bool {
         self.resumption.since.is_some_and(|since| self.first_served(service, since).is_some())
     }
 
@@ -169,6 +150,9 @@ impl<'s, S: System> Simulated<'s, S> {
                 self.exchanges.open.iter().filter(|(_, open)| {
                     open.kind == Some(position) && Some(open.asked_at) >= kind.answered_at
                 });
+            let longest_wait = waiting.clone().map(|(_, open)| now.since(open.asked_at)).max();
+            let waited =
+                if kind.failure.is_some() { Duration::MAX } else { longest_wait.unwrap_or_default() };
             let silences = waiting.map(|((server, _), open)| Failure {
                 at: now,
                 server: *server,
@@ -179,7 +163,12 @@ impl<'s, S: System> Simulated<'s, S> {
             if let Some(latest) =
                 kind.failure.into_iter().chain(silences).find(|it| is_current(&kind.listener, it))
             {
-                outages.push(Outage { listener: kind.listener.clone(), kind: Some(position), latest });
+                outages.push(Outage {
+                    listener: kind.listener.clone(),
+                    kind: Some(position),
+                    latest,
+                    waited,
+                });
             }
         }
 
@@ -188,7 +177,12 @@ impl<'s, S: System> Simulated<'s, S> {
                 && !self.has_listener_answered(listener)
                 && is_current(listener, latest)
             {
-                outages.push(Outage { listener: listener.clone(), kind: None, latest: *latest });
+                outages.push(Outage {
+                    listener: listener.clone(),
+                    kind: None,
+                    latest: *latest,
+                    waited: Duration::MAX,
+                });
             }
         }
         outages
@@ -240,7 +234,7 @@ impl<'s, S: System> Simulated<'s, S> {
         let seen = &mut self.resumption.outages;
 
         // A request that has only just arrived is no outage.
-        for Outage { listener, .. } in outages.iter().filter(|outage| outage.latest.at < now) {
+        for Outage { listener, .. } in outages.iter().filter(|outage| outage.waited >= NOTICEABLE) {
             seen.retain(|(service, _)| *service != listener.service);
             seen.push((listener.service.clone(), now));
         }
@@ -323,38 +317,5 @@ impl<'s, S: System> Simulated<'s, S> {
             || self.has_resumed(&service.name);
 
         is_watched && is_restarted && !has_worked && self.now().since(started) < WATCHED_FOR
-    }
-
-    /// The work of each service, and how the faults relate to it.
-    pub(super) fn service_work(&self, faults: &[super::requests::FaultSpan]) -> Vec<ServiceWork> {
-        let stack = &self.settings.stack;
-        let faults_end = faults.iter().map(|fault| fault.over_at).max().unwrap_or_default();
-
-        let has_assertions = self.basis.checked.iter().any(|check| check == ASSERTION.name);
-        let is_observed = self.traffic.is_some() || has_assertions || !self.scenario.expects.is_empty();
-
-        let work_of = |service: &Service| {
-            let hosts = || service.hosts.iter().map(|host| &self.exchanges.hosts[host.0]);
-            let is_met =
-                hosts().filter_map(|work| work.span).any(|span| faults.iter().any(|fault| fault.meets(span)));
-
-            // These judge a service without any connection from another host.
-            let has_local_work = is_observed
-                || service.is_shorthand
-                || service.hosts.iter().any(|host| self.role(*host).ends)
-                || stack.checks.iter().any(|check| service.hosts.contains(&check.host));
-
-            let outage =
-                self.resumption.outages.iter().find(|(name, _)| *name == service.name).map(|(_, at)| *at);
-            let served_at = self.first_served(&service.name, faults_end.max(outage.unwrap_or_default()));
-            ServiceWork {
-                name: service.name.clone(),
-                is_met: is_met || has_local_work,
-                failed: hosts().map(|work| work.failed).sum(),
-                has_resumed: self.has_resumed(&service.name),
-                resumed_after_us: served_at.map(|at| micros(at.since(faults_end))),
-            }
-        };
-        stack.services.iter().filter(|service| service.section == Section::Service).map(work_of).collect()
     }
 }
