@@ -133,8 +133,9 @@ fn the_page_of_a_campaign_shows_what_was_survived_and_links_each_failing_cell_to
         "fuzz stack.toml --seeds 0..11 --shrink-for 0s --report page.html",
     );
 
-    let first_row = "[...document.querySelector('#survival tbody tr').cells].map((cell) => cell.textContent)";
-    assert_eq!(browser.ask(first_row), json!(["deploy", "✗ FAILED 1 of 1", "not judged"]));
+    let first_row = "[...document.querySelector('#survival tbody tr').cells].map((cell) => cell.innerText)";
+    let deploy = "deploy\nThe program is asked to stop, and is started again.";
+    assert_eq!(browser.ask(first_row), json!([deploy, "✗ FAILED 1 of 1", "not judged"]));
     assert!(text(&mut browser, "#survival").contains("add `failover = true`"));
 
     let linked = "document.querySelector(document.querySelector('#survival td a').hash).textContent";

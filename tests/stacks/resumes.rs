@@ -128,7 +128,7 @@ fn a_service_without_work_is_not_judged() {
         "store",
         "app",
         "load",
-        &format!("[service.unused]\n{IDLE}\n[fuzz]\ntargets = ['store', 'unused']\n"),
+        &format!("disposable = true\n[service.unused]\n{IDLE}\n[fuzz]\ntargets = ['store', 'unused']\n"),
     );
     let report = stack.json("fuzz stack.toml --faults stop --seeds 0..5", 0);
     assert_eq!(cells(&report, "survived"), ["store deploy"]);

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::process::Command;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{IDLE, Stack, assert_has, has_python};
 
@@ -29,9 +29,17 @@ fn without_time_limit(stack: Stack) -> Stack {
 
 /// The cells with at least one drill of this result, as `SERVICE SITUATION`.
 pub(super) fn cells(report: &Value, result: &str) -> Vec<String> {
+    cells_where(report, |cell| cell[result].as_u64() > Some(0))
+}
+
+pub(super) fn cells_with_doubt(report: &Value, doubt: &str) -> Vec<String> {
+    cells_where(report, |cell| cell["doubts"] == json!([doubt]))
+}
+
+fn cells_where(report: &Value, is_wanted: impl Fn(&Value) -> bool) -> Vec<String> {
     let all = report["survival"]["cells"].as_array().unwrap().iter();
     let name = |cell: &Value| ["service", "situation"].map(|key| cell[key].as_str().unwrap()).join(" ");
-    all.filter(|cell| cell[result].as_u64() > Some(0)).map(name).collect()
+    all.filter(|cell| is_wanted(cell)).map(name).collect()
 }
 
 pub(super) fn campaign(stack: &Stack, faults: &str, seeds: u64, exit_code: i32) -> Value {
@@ -143,7 +151,10 @@ fn a_dependency_stays_away_for_a_minute_unless_the_file_limits_the_drill() {
         "[service.db]\n{IDLE}\ndependency = true\n[service.app]\nprogram = 'sleep 60'\nfaults = []"
     ));
     campaign(&stack, "stop", 5, 0);
-    assert_eq!(cells(&campaign(&without_time_limit(stack), "stop", 5, 1), "failed"), ["db long outage"]);
+    // The program ends after a minute without any fault too, so no cell is blamed.
+    let report = campaign(&without_time_limit(stack), "stop", 5, 1);
+    assert_eq!(cells_with_doubt(&report, "other_failure"), ["db long outage"]);
+    assert_eq!(cells(&report, "failed"), [""; 0]);
 }
 
 #[test]
@@ -185,7 +196,9 @@ fn a_dns_failure_counts_only_after_a_lookup_and_the_table_marks_an_exit() {
         return;
     }
 
-    let stack = counter(&format!("faults = []\n[service.app]\nprogram = '{PYTHON} resolve db'"));
+    let check =
+        "[[check]]\nname = 'runs'\non = 'app'\nafter_recovery = '! grep -qs ^State:.T /proc/*/status'";
+    let stack = counter(&format!("faults = []\n[service.app]\nprogram = '{PYTHON} resolve db'\n{check}"));
     assert_eq!(cells(&campaign(&stack, "dns_failure,restart", 5, 0), "with_exit"), ["app DNS failure"]);
 
     let stack = edited(stack, "resolve db", "resolve 10.0.0.2");

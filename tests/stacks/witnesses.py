@@ -105,6 +105,30 @@ def load():
             time.sleep(0.001 if "count" in OPTIONS else 0.2)
 
 
+def sign_up_and_load():
+    """Order 0 stands for the account that the others need."""
+    while not ask(OPTIONS["to"], "PUT", 0):
+        time.sleep(0.2)
+    load()
+
+
+def new_order():
+    """A check that reads no order back."""
+    if not (ask(OPTIONS["to"], "GET", 0) and ask(OPTIONS["to"], "PUT", 9000)):
+        sys.exit(75)
+
+
+def write_once():
+    while not ask(OPTIONS["to"], "PUT", 1):
+        time.sleep(0.2)
+    with open(f"accepted-{OPTIONS['to']}", "w") as accepted:
+        print(1, file=accepted)
+
+    while not os.path.exists("/run/drill-over"):
+        ask(OPTIONS["to"], "GET", 1)
+        time.sleep(0.2)
+
+
 def audit():
     """Each order that `of` has accepted counts once in `to`. With `later`, one that is missing may still be on its way."""
     with open(f"accepted-{OPTIONS.get('of', OPTIONS['to'])}") as accepted:

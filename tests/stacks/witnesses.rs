@@ -46,7 +46,8 @@ impl Shop {
 
     fn service(self, name: &str, role: &str) -> String {
         let bug = self.bug.filter(|(service, _)| *service == name).map_or("", |(_, bug)| bug);
-        let ready = if role.starts_with("worker") { "" } else { "ready.port = 8000\n" };
+        let ready =
+            if role.starts_with("worker") { "depends_on = ['queue']\n" } else { "ready.port = 8000\n" };
         format!("[service.{name}]\nprogram = '{} {bug}'\nrestart = 'always'\n{ready}", self.command(role))
     }
 
@@ -126,6 +127,25 @@ fn a_cell_is_judged_only_if_a_check_notices_the_loss_of_its_data() {
     let (_, declared) = power_losses(cache, "app");
     assert_eq!(cells(&declared, "survived"), ["app power loss"]);
     assert!(controls(&declared).is_empty());
+    assert_eq!(declared["survival"]["disposable"], json!(["store"]));
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn a_check_has_to_notice_lost_orders_and_not_only_a_lost_account() {
+    if !has_python() {
+        return;
+    }
+
+    let noticed = |client: &str, check: &str| {
+        let stack = edited(SHOP.stack(), "py load", &format!("py {client}"));
+        let stack = edited(stack, "py audit", &format!("py {check}"));
+        let stack = edited(stack, "[service.store]", "[service.store]\ndependency = true");
+        controls(&campaign(stack, "store", "kill", "0..1").1)
+    };
+
+    assert_eq!(noticed("sign_up_and_load", "new_order"), ["store data_loss false"]);
+    assert_eq!(noticed("write_once", "audit"), ["store data_loss true"]);
 }
 
 #[test]
@@ -144,9 +164,13 @@ fn a_file_can_require_that_its_cells_are_judged() {
     let words = Value::from(text.split_whitespace().collect::<Vec<_>>().join(" "));
 
     assert_eq!(code, 4, "{text}");
-    assert_has(&words, "nothing noticed the control in which store lost its data; add a [[check]]");
+    assert_has(&words, "no check noticed the control in which store lost its data; add a [[check]]");
     assert_has(&words, "1 cell could not be judged");
     assert!(!stack.0.join("findings").exists(), "a control gives no finding");
+
+    let sound = edited(SHOP.stack(), "liveness.", "fuzz.require_judged = true\nliveness.");
+    sound.json("fuzz stack.toml --faults kill --seeds 0..2", 0);
+    sound.json("fuzz stack.toml --faults kill,stop --seeds 0..1", 4);
 }
 
 #[test]
@@ -253,6 +277,8 @@ step = [{ at = '1500ms', hang = 'db' }, { at = '2s', run = { on = 'db', command 
     let run = stack.run(0);
     assert!(lines(&run, "works").last().unwrap().as_str() < "2", "{run}");
     assert!(lines(&run, "runs").contains(&"2 db runs".to_owned()));
+
+    assert_has(&run["basis"], "db counts as ready");
 
     let restarted =
         edited(stack, "} }]", "} }, { at = '3s', crash = 'db' }, { at = '4s', restart = 'down' }]");

@@ -1,6 +1,6 @@
 //! Faults have to meet the work of clients, in campaigns and in findings.
 
-use super::situations::{PYTHON, campaign, cells, counter, edited};
+use super::situations::{PYTHON, campaign, cells, cells_with_doubt, counter, edited};
 use super::{IDLE, Stack, assert_has, has_python};
 
 #[test]
@@ -34,7 +34,8 @@ fn a_campaign_whose_client_waits_until_the_faults_are_over_is_incomplete() {
 
     let stack = edited(stack, "oracles.off", "#")
         .with("user", "for _ in 1 2 3 4 5; do echo >/dev/udp/db/9; sleep 1; done");
-    assert_eq!(cells(&campaign(&stack, "kill", 4, 0), "survived"), ["db power loss"]);
+    // The fault has met work, and only a check is missing.
+    assert_eq!(cells_with_doubt(&campaign(&stack, "kill", 4, 0), "no_witness"), ["db power loss"]);
 }
 
 #[test]

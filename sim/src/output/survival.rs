@@ -17,7 +17,7 @@ const NOT_APPLICABLE: &str = "-";
 const NAMED_MAX: usize = 6;
 /// A recovery that takes longer than a minute is slow.
 const SLOW_US: u64 = 60_000_000;
-const LEGEND: &str = "In brackets: the requests that failed, and the longest time from the last fault until all services served again.";
+const LEGEND: &str = "In brackets: the requests that failed, also between services, and the longest time from the last fault until all services served again.";
 
 #[derive(Serialize)]
 pub(crate) struct SurvivalTable {

@@ -228,7 +228,12 @@ impl Host {
                 Order::Strike(blow) => self.kernel.strike(id, &blow),
                 Order::Begin(ailment) => self.kernel.begin_ailment(id, ailment, lost.is_some()),
                 Order::ReadOnly => self.begin_read_only(id, effects),
-                Order::Hang => self.is_hung |= self.kernel.hang(id),
+                Order::Hang => {
+                    if self.kernel.hang(id) {
+                        self.is_hung = true;
+                        self.report(NodeReport::BlindSpot(BlindSpot::Hung), effects);
+                    }
+                }
                 Order::End => {
                     self.end_read_only(id);
                     self.kernel.end_ailment(id);

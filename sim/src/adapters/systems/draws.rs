@@ -15,7 +15,7 @@ use crate::analysis::campaign::{
 };
 use crate::analysis::shrink::symptoms;
 use crate::analysis::steer::{self, Drills, Outline, Reached, reached};
-use crate::model::ordering::Gather;
+use crate::model::ordering::{Gather, OrderByKey};
 use crate::model::outcome::Failure;
 use crate::model::record::{Expectation, Record, ServiceWork};
 use crate::model::scenario::stack::Faults;
@@ -26,7 +26,8 @@ use crate::model::scenario::{
 use crate::model::verdict::{Cause, Process};
 use crate::running::drill::{Driver, Options, Random, first_influence, random_drills, recovery, survey};
 use crate::running::fuzz::{
-    Control, CrashPoints, POWER_LOSS, Rota, confine, draw_drill, fit_to_stack, may_end_below_quorum, spare,
+    Control, CrashPoints, Extent, Harm, POWER_LOSS, Rota, confine, draw_drill, fit_to_stack,
+    may_end_below_quorum, spare,
 };
 use crate::running::pool::{Lookahead, Pool, Reuse, RunRequest};
 use crate::running::stop::Stop;
@@ -262,15 +263,25 @@ fn play_controls<S: Driver>(
     stop: &Stop,
 ) -> Vec<ControlResult> {
     let expects = kept(Some(rota.like), demands).every();
-    let request =
-        |control| RunRequest::new(DrillSpec { expects: expects.clone(), ..rota.control_drill(control) });
-    let requests: Vec<RunRequest> = controls.iter().map(request).collect();
+    let play = |controls: Vec<Control>, extent| -> Vec<ControlResult> {
+        let drill = |control| DrillSpec { expects: expects.clone(), ..rota.control_drill(control, extent) };
+        let requests: Vec<RunRequest> = controls.iter().map(drill).map(RunRequest::new).collect();
 
-    let played = Lookahead::new(pool, stop).batch(requests.into_iter());
-    let result = |(control, (request, record)): (Control, (RunRequest, Result<Record, _>))| {
-        ControlResult::new(control, &request.scenario, record.as_ref().ok())
+        let played = Lookahead::new(pool, stop).batch(requests.into_iter());
+        let result = |(control, (request, record)): (Control, (RunRequest, Result<Record, _>))| {
+            ControlResult::new(control, extent, &request.scenario, record.as_ref().ok())
+        };
+        controls.into_iter().zip(played).map(result).collect()
     };
-    controls.into_iter().zip(played).map(result).collect()
+
+    // Clients may write only at their start, and read from then on.
+    let mut results = play(controls.into_iter().collect(), Extent::LaterWrites);
+    let unnoticed = results.extract_if(.., |result| !result.noticed && result.control.harm == Harm::DataLoss);
+    let unnoticed = unnoticed.map(|result| result.control).collect();
+
+    results.extend(play(unnoticed, Extent::AllWrites));
+    results.order_by_key(|result| result.control.clone());
+    results
 }
 
 /// The step that strikes at the crash point of a drill.

@@ -34,7 +34,7 @@ impl Report {
         // A report of an earlier release counts such drills, and does not list their reasons.
         evidence.extend((self.basis.unchecked() > 0).then_some(untested(CHECKED.name)));
         evidence.extend(self.missed.iter().map(|goal| untested(goal)));
-        evidence.extend(self.survival.unjudged_but_required().map(|_| untested("require_judged")));
+        evidence.extend(self.unjudged_cells().map(|_| untested("require_judged")));
         evidence.extend(self.lacks_crash_points().then_some(untested(CRASH_POINT)));
         evidence
     }
@@ -84,6 +84,11 @@ impl Report {
     /// Whether some drill had a fault, and ran every check.
     pub(crate) const fn has_complete_drill(&self) -> bool {
         self.basis.incomplete < self.totals.seeds
+    }
+
+    /// How many cells keep it from passing, because the file has `require_judged`.
+    pub(crate) fn unjudged_cells(&self) -> Option<usize> {
+        self.survival.unjudged_but_required(self.is_whole())
     }
 
     pub(crate) fn lacks_crash_points(&self) -> bool {

@@ -30,6 +30,9 @@ pub(crate) struct Survival {
     /// The negative controls that were played before the drills.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) controls: Vec<ControlResult>,
+    /// The services that may lose their data, according to the file.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    disposable: Vec<String>,
     /// Whether the file asks that no cell is left unjudged.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     require_judged: bool,
@@ -266,6 +269,7 @@ impl Survival {
         Self {
             shortened_to_us: rota.shortening_limit().map(micros),
             unused: rota.unused_dependencies(),
+            disposable: rota.disposable_services(),
             controls,
             ..survival
         }
@@ -275,9 +279,13 @@ impl Survival {
         Self { require_judged, ..self }
     }
 
-    /// How many cells are not judged, if the file does not accept that.
-    pub(crate) fn unjudged_but_required(&self) -> Option<usize> {
-        let unjudged = self.cells.iter().filter(|cell| cell.counts.standing() == Standing::NotJudged).count();
+    /// How many cells are not judged, if the file does not accept that. With `has_all_seeds`, those without any drill count too.
+    pub(super) fn unjudged_but_required(&self, has_all_seeds: bool) -> Option<usize> {
+        let is_unjudged = |cell: &&Cell| {
+            let is_unplayed = cell.obstacle.is_none() && cell.counts == Counts::default();
+            cell.counts.standing() == Standing::NotJudged || has_all_seeds && is_unplayed
+        };
+        let unjudged = self.cells.iter().filter(is_unjudged).count();
         (self.require_judged && unjudged > 0).then_some(unjudged)
     }
 
@@ -365,10 +373,23 @@ impl Survival {
         const FAILURES_MIN: u64 = 5;
 
         let mut caveats = Vec::new();
+        let mut all = self.mixed;
+        self.cells.iter().for_each(|cell| all.merge(cell.counts));
+
+        // A check that always fails has noticed nothing.
         let noticed: Vec<_> =
             self.controls.iter().filter(|result| result.noticed).map(ControlResult::describe).collect();
-        if !noticed.is_empty() {
-            caveats.push(format!("Controls: {}.", noticed.join("; ")));
+        if !noticed.is_empty() && all.survived > 0 {
+            caveats.push(format!(
+                "Controls: {}. They do not show that duplicates would be noticed.",
+                noticed.join("; ")
+            ));
+        }
+        if !self.disposable.is_empty() {
+            caveats.push(format!(
+                "Lost data was not looked for in what is `disposable`: {}.",
+                self.disposable.join(", ")
+            ));
         }
         if let Some(limit_us) = self.shortened_to_us {
             let limit = time(Duration::from_micros(limit_us));
@@ -378,8 +399,6 @@ impl Survival {
             caveats.push(format!("No host sent steady requests to {service} in the survey, so its faults may have tested little."));
         }
 
-        let mut all = self.mixed;
-        self.cells.iter().for_each(|cell| all.merge(cell.counts));
         if self
             .cells
             .iter()

@@ -1,12 +1,17 @@
 //! What came of the negative controls of a campaign.
 
+use std::time::Duration;
+
 use serde::{Deserialize, Serialize};
 
 use crate::model::outcome::Failure;
 use crate::model::record::{Record, identity};
 use crate::model::scenario::DrillSpec;
 use crate::model::scenario::stack::{ASSERTION, CHECK, COMMAND};
-use crate::running::fuzz::{Control, Harm, clients};
+use crate::running::fuzz::{Control, Extent, Harm, clients};
+
+/// A check that exits with 75 is tried again for at least this long.
+const CHECK_PATIENCE_MIN: Duration = Duration::from_secs(60);
 
 /// A control that was played.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -21,12 +26,21 @@ pub(crate) struct ControlResult {
 
 impl ControlResult {
     /// `record` is `None` if the drill could not be played to its end.
-    pub(crate) fn new(control: Control, drill: &DrillSpec, record: Option<&Record>) -> Self {
+    pub(crate) fn new(control: Control, extent: Extent, drill: &DrillSpec, record: Option<&Record>) -> Self {
         let record = record.filter(|record| record.void.is_none());
         let failure = record.and_then(Record::failure).filter(|failure| *failure != Failure::StepNeverFired);
         let Some((record, failure)) = record.zip(failure) else {
             return Self { control, noticed: false, failure: None };
         };
+
+        // After the loss of everything, a check that only sends a new request may wait in vain for a service that lacks its tables.
+        let waited = record.drill_end.map_or(Duration::ZERO, |drill_end| record.end.since(drill_end));
+        if extent == Extent::AllWrites
+            && identity::rule(&failure) == CHECK.name
+            && waited >= CHECK_PATIENCE_MIN
+        {
+            return Self { control, noticed: false, failure: None };
+        }
 
         // A service that fails on an empty disk would not notice that a single write is missing.
         let rule = identity::rule(&failure);
@@ -59,11 +73,11 @@ impl ControlResult {
                  `disposable = true` to it"
             ),
             (None, Harm::DataLoss) => format!(
-                "nothing noticed the control in which {harm}; add a [[check]] that reads back what was accepted, or `disposable = true` \
-                 if {service} may lose its data"
+                "no check noticed the control in which {harm}; add a [[check]] that reads back each accepted write, or \
+                 `disposable = true` if {service} may lose its data"
             ),
             (None, Harm::Hang) => format!(
-                "nothing noticed the control in which {harm}; add a [[check]] that gives {service} new work, and exits with 75 until \
+                "no check noticed the control in which {harm}; add a [[check]] that gives {service} new work, and exits with 75 until \
                  that is done"
             ),
         }

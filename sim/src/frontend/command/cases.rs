@@ -148,7 +148,7 @@ impl<'a> CampaignResult<'a> {
             || report.basis.unchecked() > 0
             || report.gaps().next().is_some()
             || report.lacks_crash_points()
-            || report.survival.unjudged_but_required().is_some()
+            || report.unjudged_cells().is_some()
     }
 
     /// The command that shows why a check did not run.

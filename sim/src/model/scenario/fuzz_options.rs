@@ -38,7 +38,7 @@ const KEYS: &[Key] = &[
     key(
         "require_judged",
         Kind::BOOL,
-        "`true` makes a campaign INCOMPLETE if a cell of its table is not judged.",
+        "`true` makes a campaign INCOMPLETE if a cell of its table is not judged, or got no drill.",
     ),
     key(
         "known",

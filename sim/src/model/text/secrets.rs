@@ -38,6 +38,7 @@ impl Secrets {
             spellings.extend(quoted.map(|quoted| quoted[1..quoted.len() - 1].to_owned()));
             spellings.insert(value.split_whitespace().collect::<Vec<_>>().join(" "));
             spellings.insert(inert::line(value));
+            spellings.insert(value.replace('\\', "\\\\"));
             spellings.insert(value.as_bytes().escape_ascii().to_string());
 
             // Linux cuts the name of a thread without a mark.

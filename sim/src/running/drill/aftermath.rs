@@ -198,7 +198,9 @@ fn recover<'s, S: System>(
                 } else if now.since(settled_at) >= STAYS_FOR {
                     phases.recovered = cluster.has_quorum().then(|| settled_at.since(cluster.last_fault));
                     phases.has_settled = true;
-                    cluster.tell_recovery();
+                    if !cluster.has_given_up_on_a_service() {
+                        cluster.tell_recovery();
+                    }
                     if is_slow {
                         cluster.back_off(Duration::ZERO);
                         cluster.warn_of_slow_recovery(settled_at.since(began));

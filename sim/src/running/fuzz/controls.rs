@@ -4,6 +4,7 @@
 //!
 //! Spec: docs/reference/stacks.md, Controls.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use firedrill_world::HostIx;
@@ -30,10 +31,19 @@ const HANG_NOTICED_WITHIN: Duration = Duration::from_secs(60);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(crate) enum Harm {
-    /// They lose their memory, and all that they have written since the set-up.
+    /// They lose their memory, and what they have written since the set-up.
     DataLoss,
     /// They keep their ports open, and do nothing any more.
     Hang,
+}
+
+/// How much data a control loses.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Extent {
+    /// The beginning of the work is kept. Clients often create an account or a table then, and without that even a check fails
+    /// that reads nothing back.
+    LaterWrites,
+    AllWrites,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -139,13 +149,15 @@ impl<'a> Rota<'a> {
     }
 
     /// The drill of a control. Like the survey, it has the file's seed, and runs each command that the file offers.
-    pub(crate) fn control_drill(self, control: &Control) -> DrillSpec {
+    pub(crate) fn control_drill(self, control: &Control, extent: Extent) -> DrillSpec {
         let groups = self.groups();
         let group =
             groups.iter().find(|group| group.name == control.service).expect("a control is of a group");
 
         let limit = self.like.time_limit.min(OBSERVED_MAX);
         let short_work = self.survey.and_then(|survey| survey.activity_of(&group.hosts).short_work.clone());
+        let work = short_work.clone().unwrap_or(Duration::ZERO..=limit);
+        let within_work = |percent: u32| *work.start() + (*work.end() - *work.start()) * percent / 100;
         let commands = self.like.stack.iter().flat_map(|stack| offered(stack, self.words));
         let mut steps: Vec<_> = commands.map(|command| (limit / 2, command, None)).collect();
 
@@ -160,11 +172,12 @@ impl<'a> Rota<'a> {
             Harm::DataLoss => {
                 let after_work = short_work.map_or(Duration::ZERO, |work| *work.end() + MILLISECOND * 100);
                 let moment = after_work.max(limit * 3 / 4).min(limit.saturating_sub(MILLISECOND * 4));
-                steps.extend(self.lose_data(group, &groups, moment));
+                let kept_until =
+                    if extent == Extent::LaterWrites { within_work(30).min(moment) } else { Duration::ZERO };
+                steps.extend(self.lose_data(group, &groups, kept_until..moment));
             }
             Harm::Hang => {
-                let work = short_work.unwrap_or(Duration::ZERO..=limit);
-                let moment = *work.start() + (*work.end() - *work.start()) * 2 / 5;
+                let moment = within_work(40);
                 steps.extend(self.action("hang", &group.hosts).map(|hang| (moment, hang, None)));
 
                 drill.resumes = self.survey.and_then(|survey| survey.resumes(self.like));
@@ -186,8 +199,9 @@ impl<'a> Rota<'a> {
         drill
     }
 
-    /// The disks report syncs without doing them from the start, so a power loss at `moment` takes everything back.
-    fn lose_data(self, group: &Group<'_>, groups: &[Group<'_>], moment: Duration) -> Vec<Planned> {
+    /// During `lost`, the disks report syncs without doing them. A power loss at its end takes all writes of that time back.
+    fn lose_data(self, group: &Group<'_>, groups: &[Group<'_>], lost: Range<Duration>) -> Vec<Planned> {
+        let moment = lost.end;
         let mut steps = Vec::new();
         let mut add = |moment, action: Option<Action>, lasts| {
             steps.extend(action.map(|action| (moment, action, lasts)))
@@ -196,7 +210,7 @@ impl<'a> Rota<'a> {
         let ends_at = restarts_at + MILLISECOND;
 
         let lying_disk = self.action("disk", &group.hosts).map(|disk| disk.with("state", "unsynced"));
-        add(Duration::ZERO, lying_disk, Some(ends_at));
+        add(lost.start, lying_disk, Some(ends_at - lost.start + MILLISECOND));
 
         let is_worker = |other: &&Group<'_>| {
             let work = self.survey.and_then(|survey| survey.work_of(other.name));

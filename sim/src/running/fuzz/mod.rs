@@ -25,7 +25,7 @@ mod timing;
 
 pub(crate) use self::aims::Aims;
 pub(crate) use self::confine::confine;
-pub(crate) use self::controls::{Control, Harm};
+pub(crate) use self::controls::{Control, Extent, Harm};
 pub(crate) use self::crash_points::CrashPoints;
 pub use self::draw::faults;
 pub(crate) use self::draw::{GOES_DOWN, may_end_below_quorum};

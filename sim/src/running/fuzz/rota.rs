@@ -88,6 +88,11 @@ impl<'a> Rota<'a> {
         (!self.like.may_run_longer && self.like.time_limit < EXTENSION_MAX).then_some(self.like.time_limit)
     }
 
+    pub(crate) fn disposable_services(self) -> Vec<String> {
+        let groups = self.groups();
+        groups.iter().filter(|group| self.is_disposable(group)).map(|group| group.name.to_owned()).collect()
+    }
+
     /// The dependencies that got no requests from other hosts during the survey.
     pub(crate) fn unused_dependencies(self) -> Vec<String> {
         let mut groups = self.groups();

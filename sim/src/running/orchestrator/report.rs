@@ -138,6 +138,8 @@ pub enum BlindSpot {
     EarlyStart,
     /// A power loss has spared unsynced writes on a shared volume, because another host that mounts it kept running.
     SparedVolume,
+    /// The verb `hang` has suspended the program, and keeps its readiness from being tested.
+    Hung,
     /// The process of this name was killed inside the handler of a fatal signal.
     HangingHandler(String),
     /// A thread repeats a failing or empty system call without sleeping.

@@ -37,8 +37,8 @@ impl Host {
 
     pub(super) fn end_read_only(&mut self, fault: FaultId) {
         self.read_only.faults.remove(&fault);
-        if self.read_only.faults.is_empty() {
-            self.kernel.net.diverted_to = None;
+        if self.read_only.faults.is_empty() && self.kernel.net.diverted_to.take().is_some() {
+            self.kernel.log("new connections reach the primary again; those that were opened during the period stay on the replica");
         }
     }
 

@@ -40,6 +40,12 @@ pub(super) fn finding(host: &str, spot: &BlindSpot) -> Observation {
                 "{host} kept its unsynced writes on a shared volume through a power loss; they are lost only if all hosts that mount it are down"
             ),
         ),
+        BlindSpot::Hung => Observation::Warning(
+            "ready",
+            format!(
+                "{host} counts as ready and as recovered while it hangs, so only a check or a history can notice that"
+            ),
+        ),
         BlindSpot::RedirectedAssertions => Observation::Missed(
             ASSERTION.name,
             format!(

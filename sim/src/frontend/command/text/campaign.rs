@@ -274,7 +274,7 @@ impl Page<'_> {
                     "no drill was played to its end".to_owned()
                 } else if report.lacks_crash_points() {
                     format!("nothing failed in {drills}, but not every crash point was tried")
-                } else if let Some(cells) = report.survival.unjudged_but_required() {
+                } else if let Some(cells) = report.unjudged_cells() {
                     format!(
                         "nothing failed in {drills}, but {} could not be judged, and the file has `require_judged`",
                         plural(cells, "cell")

@@ -4,13 +4,14 @@
 //!
 //! Spec: docs/reference/verdicts.md, Service must resume.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use firedrill_world::{Fault, HostIx, HostState, Instant};
 
 use super::Simulated;
 use super::exchanges::{Failure, Kind, Symptom};
-use crate::model::record::BrokenRule;
+use crate::model::record::{BrokenRule, EventKind};
 use crate::model::scenario::stack::{Section, Service};
 use crate::model::scenario::{BYTES, Listener, RESUMES, Resumes};
 use crate::model::text::say::time;
@@ -242,7 +243,18 @@ impl<'s, S: System> Simulated<'s, S> {
 
     /// The time for recovery is over. The verdict waits for the end of the run, since other rules name a cause more exactly.
     pub(in crate::running::drill) fn give_up_on(&mut self, outages: Vec<Outage>) {
+        let services: BTreeSet<&str> =
+            outages.iter().map(|outage| outage.listener.service.as_str()).collect();
+        for service in services {
+            self.tell(None, EventKind::Phase, || {
+                format!("{service} still fails requests, and the time for recovery is over")
+            });
+        }
         self.resumption.overdue = outages;
+    }
+
+    pub(in crate::running::drill) const fn has_given_up_on_a_service(&self) -> bool {
+        !self.resumption.overdue.is_empty()
     }
 
     /// Decides the rule at the end of a run.
