@@ -1,7 +1,8 @@
 """An order service with its client and its checks. The first argument names the function to run, and the others are options.
 
 Servers take `PUT n` and `GET n`, as lines or with `http` as HTTP. A store keeps the orders in a file. An app passes requests on to a store.
-A worker copies them from a store that serves as its queue to another one. The options `no-sync`, `twice`, `hangs` and `buffers` plant a bug.
+A worker copies them from a store that serves as its queue to another one.
+The options `no-sync`, `twice`, `hangs`, `gives-up` and `buffers` plant a bug.
 """
 
 import os
@@ -73,9 +74,11 @@ def app():
             while buffered and ask(OPTIONS["to"], "PUT", buffered[-1]):
                 buffered.pop()
 
-        count = ask(OPTIONS["to"], verb, order)
+        count = None if "has-given-up" in OPTIONS else ask(OPTIONS["to"], verb, order)
         if count is None and "hangs" in OPTIONS:
             signal.pause()
+        if count is None and "gives-up" in OPTIONS:
+            OPTIONS["has-given-up"] = ""
         return count
 
     listen(answer)

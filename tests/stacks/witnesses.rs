@@ -196,6 +196,26 @@ fn the_cells_of_a_queue_need_a_check_that_notices_its_backlog_and_its_worker() {
 
 #[test]
 #[ignore = "runs in .ci/run"]
+fn an_app_that_replies_but_no_longer_calls_its_store_has_not_survived() {
+    if !has_python() {
+        return;
+    }
+
+    // The check goes past the app, and the errors of the app are replies like any other in this protocol.
+    let deploys = |bug| {
+        let stack = edited(
+            Shop { layout: Layout::BehindApp, bug, ..SHOP }.stack(),
+            "audit to=app",
+            "audit of=app to=store",
+        );
+        campaign(stack, "store", "stop", "0..2").1
+    };
+    assert_eq!(cells(&deploys(None), "survived"), ["store deploy"]);
+    assert_eq!(cells(&deploys(Some(("app", "gives-up"))), "not_judged"), ["store deploy"]);
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
 fn faults_aim_at_a_service_whose_work_ends_early() {
     if has_python() {
         let shop = Shop { layout: Layout::Early, bug: Some(("store", "twice")), ..SHOP };
@@ -266,6 +286,19 @@ fn the_files_of_a_corpus_displace_no_cell() {
     let again = stack.json(fuzz, 0);
     assert!(again["corpora"][0]["files"].as_u64() > Some(0));
     assert_eq!(cells(&again, "inconclusive"), ["db deploy", "db power loss", "db long pause"]);
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn a_finding_is_stale_once_its_check_is_deleted() {
+    let check = "check = [{ name = 'one start', after_recovery = 'test $(wc -l <starts) = 1' }]";
+    let stack =
+        Stack::new(&format!("service.db.program = \"sh -c 'echo >>starts; exec sleep 1000'\"\n{check}"));
+    let report = stack.json("fuzz stack.toml --faults stop --seeds 0..2 --fail-fast", 1);
+
+    let run = format!("run findings/{}.toml", report["failures"][0]["found"]["name"].as_str().unwrap());
+    stack.json(&run, 1);
+    assert_eq!(edited(stack, check, "").json(&run, 4)["verdict_label"], "STALE");
 }
 
 #[test]

@@ -20,8 +20,9 @@ use crate::model::outcome::Failure;
 use crate::model::record::{Expectation, Record, ServiceWork};
 use crate::model::scenario::stack::Faults;
 use crate::model::scenario::{
-    Demands, Dialect, DrillSpec, Fact, FaultSet, FuzzOptions, MEETS_WORK, Pattern, SEEDS_A_BOOT, Start,
-    Trigger, describe, earliest_with_breakpoints, shared_boot, with_backend, without_steps,
+    Demands, Dialect, DrillSpec, Fact, FaultSet, FuzzOptions, MEETS_WORK, Pattern, Purpose, SEEDS_A_BOOT,
+    ServiceCall, Start, Trigger, describe, earliest_with_breakpoints, shared_boot, with_backend,
+    without_steps,
 };
 use crate::model::verdict::{Cause, Process};
 use crate::running::drill::{Driver, Options, Random, first_influence, random_drills, recovery, survey};
@@ -195,10 +196,6 @@ impl<S: Driver> RandomDrills<S> {
                 drill.resumes.as_ref().is_some_and(|it| it.has_service(&service.name))
             };
             let judged = || record.services.iter().filter(is_judged);
-            let is_involved = |service: &&ServiceWork| {
-                service.name == purpose.service || purpose.callees.contains(&service.name)
-            };
-
             let power_loss_cell = self.survival.position(&purpose.service, POWER_LOSS);
             Some(Attempt {
                 cell,
@@ -207,7 +204,7 @@ impl<S: Driver> RandomDrills<S> {
                 has_struck,
                 has_given_up,
                 has_met_service: own.is_none_or(|service| service.is_met),
-                is_unasked: judged().filter(is_involved).any(|service| !service.has_resumed),
+                is_unasked: is_unasked(drill, purpose, &record),
                 failed_requests: judged().map(|service| service.failed).sum(),
                 resumed_after_us: judged().filter_map(|service| service.resumed_after_us).max(),
             })
@@ -245,6 +242,24 @@ impl<S: Driver> RandomDrills<S> {
         let no_includes = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
         DrillSpec::parse(&drill.to_toml(""), Path::new("drill.toml"), &no_includes, &self.words).is_ok()
     }
+}
+
+/// Whether the struck service, or a call to or from it, has not been seen to work after the faults.
+fn is_unasked(drill: &DrillSpec, purpose: &Purpose, record: &Record) -> bool {
+    let Some((resumes, stack)) = drill.resumes.as_ref().zip(drill.stack.as_ref()) else { return false };
+    let judged =
+        |name: &str| record.services.iter().find(|work| work.name == name && resumes.has_service(name));
+
+    let has_stopped = |ServiceCall { caller, callee }: &ServiceCall| {
+        let Some(callee) = judged(callee) else { return false };
+        match stack.service(caller).filter(|_| resumes.has_service(caller)) {
+            // In a protocol that is not decoded, its own replies may all be errors.
+            Some(caller) => !callee.resumed_callers.iter().any(|host| caller.hosts.contains(host)),
+            // Nobody waits for the next request of a worker. Its control has shown whether a check notices a hang.
+            None => !callee.has_resumed,
+        }
+    };
+    judged(&purpose.service).is_some_and(|own| !own.has_resumed) || purpose.calls.iter().any(has_stopped)
 }
 
 /// The expectations of a file that its random drills keep.

@@ -138,8 +138,8 @@ impl Doubt {
                 "the service had no work when the fault came; give it a client, or a check on its host"
             }
             Self::UnaskedService => {
-                "nobody asked the service, or one that it calls, after the faults; let a client go on until /run/drill-over appears, \
-                 or add a check that sends a new request"
+                "nobody asked the service after the faults, or a usual call between two services did not come again; let a client go on \
+                 until /run/drill-over appears, or add a check that sends a new request"
             }
             Self::NoWitness => {
                 return cell.unnoticed.as_ref().map(ControlResult::describe).unwrap_or_default();

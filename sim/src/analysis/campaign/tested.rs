@@ -88,7 +88,7 @@ pub(crate) struct Attempt {
     pub(crate) has_given_up: bool,
     /// Whether a fault met the work of the cell's own service.
     pub(crate) has_met_service: bool,
-    /// Whether that service, or one that it calls, usually answers requests and was asked none after the faults.
+    /// Whether that service usually answers requests and was asked none after the faults, or a usual call to or from it has stopped.
     pub(crate) is_unasked: bool,
     /// The requests that services have failed.
     pub(crate) failed_requests: u64,

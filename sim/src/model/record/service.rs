@@ -15,6 +15,8 @@ pub(crate) struct ServiceWork {
     pub(crate) failed: u64,
     /// Whether it answered a request with success after the time limit.
     pub(crate) has_resumed: bool,
+    /// The hosts whose requests those were.
+    pub(crate) resumed_callers: Vec<HostIx>,
     /// The time from the end of the last fault until it served again, in microseconds.
     pub(crate) resumed_after_us: Option<u64>,
     /// The other services and the clients that have asked it before the first fault.

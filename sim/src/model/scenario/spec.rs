@@ -87,8 +87,15 @@ pub(crate) struct Purpose {
     pub(crate) loses_members: bool,
     /// Whether a power loss follows the fault of the situation.
     pub(crate) adds_power_loss: bool,
-    /// The services that the struck one kept calling in the survey.
-    pub(crate) callees: Vec<String>,
+    /// The steady calls of the survey that came from the struck service or went to it.
+    pub(crate) calls: Vec<ServiceCall>,
+}
+
+/// Two services, of which one sends requests to the other.
+#[derive(Debug, Clone)]
+pub(crate) struct ServiceCall {
+    pub(crate) caller: String,
+    pub(crate) callee: String,
 }
 
 impl DrillSpec {

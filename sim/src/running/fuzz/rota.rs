@@ -13,7 +13,7 @@ use super::survey::{Phase, Survey};
 use super::timing::EXTENSION_MAX;
 use crate::model::file::Value;
 use crate::model::scenario::stack::{Section, Service};
-use crate::model::scenario::{Dialect, DrillSpec, FuzzOptions, Operation, Purpose, Verb};
+use crate::model::scenario::{Dialect, DrillSpec, FuzzOptions, Operation, Purpose, ServiceCall, Verb};
 
 /// Without a dependency, a server is under test, and its bugs often need several kinds of fault. Mixed drills then fill a round up to
 /// this length, or to about half of it.
@@ -33,8 +33,8 @@ pub(crate) struct Pair {
     pub(super) volume_sharers: Vec<HostIx>,
     /// One of those that the file does not allow to lose power. `volume_sharers` is empty then.
     pub(crate) spared_sharer: Option<String>,
-    /// The services that it kept calling in the survey.
-    pub(super) callees: Vec<String>,
+    /// The steady calls of the survey that came from the service or went to it.
+    pub(super) calls: Vec<ServiceCall>,
     /// Why no drill tries it, if none does.
     pub(crate) obstacle: Option<&'static str>,
 }
@@ -51,7 +51,7 @@ impl Pair {
             verb: self.verb.name,
             loses_members: self.situation.course.loses_members(),
             adds_power_loss: self.situation.course.adds_power_loss(),
-            callees: self.callees.clone(),
+            calls: self.calls.clone(),
         }
     }
 }
@@ -200,9 +200,21 @@ impl<'a> Rota<'a> {
             spared_sharer: spared
                 .filter(|_| !self.is_disposable(group))
                 .map(|host| self.like.name_of(host).to_owned()),
-            callees: self.survey.map(|survey| survey.steady_callees(&group.hosts)).unwrap_or_default(),
+            calls: self.steady_calls(group.name),
             obstacle,
         })
+    }
+
+    fn steady_calls(self, service: &str) -> Vec<ServiceCall> {
+        let Some((survey, stack)) = self.survey.zip(self.like.stack.as_ref()) else { return Vec::new() };
+
+        let mut calls = Vec::new();
+        for caller in stack.services.iter().filter(|caller| caller.section == Section::Service) {
+            let callees = survey.steady_callees(&caller.hosts).into_iter();
+            calls.extend(callees.map(|callee| ServiceCall { caller: caller.name.clone(), callee }));
+        }
+        calls.retain(|call| call.caller == service || call.callee == service);
+        calls
     }
 
     pub(super) fn volume_sharers(self, group: &Group<'_>) -> &'a [HostIx] {

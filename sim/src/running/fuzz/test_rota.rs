@@ -71,7 +71,7 @@ impl TestRota<'_> {
                     is_of_dependency: false,
                     volume_sharers: Vec::new(),
                     spared_sharer: None,
-                    callees: Vec::new(),
+                    calls: Vec::new(),
                     obstacle,
                 });
             }

@@ -70,6 +70,8 @@ pub(super) struct HostWork {
     pub(super) callers: BTreeMap<HostIx, CallerSpan>,
     /// When it has answered a request with success, other than one of its own replicas.
     pub(super) served_at: Vec<Instant>,
+    /// When it last did that for each caller.
+    pub(super) last_served: BTreeMap<HostIx, Instant>,
     /// Its server errors, and the requests to it that got no reply.
     pub(super) failed: u64,
     /// The successes at either end since its program last started.
@@ -190,6 +192,7 @@ impl Exchanges {
             self.hosts[server.0].successes_in_life += 1;
             if let Caller::Host(caller) = open.caller {
                 self.hosts[caller.0].successes_in_life += 1;
+                self.hosts[server.0].last_served.insert(caller, now);
             }
         }
 

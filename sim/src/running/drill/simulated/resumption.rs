@@ -111,6 +111,13 @@ impl<'s, S: System> Simulated<'s, S> {
         self.resumption.since.is_some_and(|since| self.first_served(service, since).is_some())
     }
 
+    /// The hosts that a service has served since the faults ended.
+    pub(super) fn resumed_callers(&self, service: &Service) -> Vec<HostIx> {
+        let served = service.hosts.iter().flat_map(|host| &self.exchanges.hosts[host.0].last_served);
+        let is_late = |at: Instant| self.resumption.since.is_some_and(|since| at >= since);
+        served.filter(|(_, at)| is_late(**at)).map(|(caller, _)| *caller).collect()
+    }
+
     /// The kinds that are judged, and that have had no reply since the faults ended.
     fn unanswered_kinds(&self) -> impl Iterator<Item = (usize, &Kind)> {
         let is_judged = |kind: &Kind| {

@@ -73,6 +73,7 @@ impl<S: System> Simulated<'_, S> {
                 failed: hosts().map(|work| work.failed).sum(),
                 has_resumed: self.has_resumed(&service.name),
                 resumed_after_us: served_at.map(|at| micros(at.since(faults_end))),
+                resumed_callers: self.resumed_callers(service),
                 callers: self.callers_of(service),
                 volume_sharers: self.volume_sharers(service),
             }
