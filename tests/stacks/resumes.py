@@ -79,6 +79,7 @@ def load():
 def browse():
     for order in range(4):
         ask("app", "GET", f"/orders/{order}")
+        ask("app", "GET", "/health")
         time.sleep(0.5)
 
 

@@ -163,10 +163,7 @@ impl ServerTap {
 
     /// `arrived` are the bytes that have caused the progress.
     fn report(&mut self, arrived: &[u8], traffic: &mut Vec<Traffic>) {
-        let is_whole_get = self.progress.len() == 1
-            && arrived.len() <= REPEATABLE_BYTES_MAX
-            && arrived.starts_with(b"GET ")
-            && arrived.ends_with(b"\r\n\r\n");
+        let is_whole_get = self.progress.len() == 1 && is_whole_get(arrived);
 
         for progress in self.progress.drain(..) {
             traffic.push(match progress {
@@ -191,6 +188,42 @@ impl ServerTap {
                     Traffic::Ended(ExchangeId(self.connection, number), outcome, self.written)
                 }
             });
+        }
+    }
+}
+
+/// Whether these bytes are exactly one `GET` without a body. A server would wait for a body that came in a later segment.
+fn is_whole_get(bytes: &[u8]) -> bool {
+    if bytes.len() > REPEATABLE_BYTES_MAX || !bytes.starts_with(b"GET ") {
+        return false;
+    }
+
+    let mut headers = [httparse::EMPTY_HEADER; 64];
+    let mut request = httparse::Request::new(&mut headers);
+    let is_only_a_head = request.parse(bytes) == Ok(httparse::Status::Complete(bytes.len()));
+
+    let announces_body = |header: &httparse::Header<'_>| {
+        header.name.eq_ignore_ascii_case("transfer-encoding")
+            || header.name.eq_ignore_ascii_case("content-length") && header.value != b"0"
+    };
+    is_only_a_head && !request.headers.iter().any(announces_body)
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_a_get_without_a_body_can_be_repeated() {
+        let is_whole =
+            |rest: &str| super::is_whole_get(format!("GET /version HTTP/1.1\r\n{rest}").as_bytes());
+
+        assert!(is_whole("Host: db\r\n\r\n") && is_whole("Content-Length: 0\r\n\r\n"));
+        for rest in [
+            "content-length: 2\r\n\r\n",
+            "Transfer-Encoding: chunked\r\n\r\n",
+            "Host: db\r\n",
+            "\r\nGET / HTTP/1.1\r\n\r\n",
+        ] {
+            assert!(!is_whole(rest), "{rest:?}");
         }
     }
 }

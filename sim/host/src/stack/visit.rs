@@ -79,7 +79,10 @@ impl Visit {
         now: Instant,
     ) -> (Self, Vec<Packet>) {
         let mut segments = Vec::new();
-        let stream = Stream::connect(now, now.as_micros() as u32, Tuning::default(), &mut segments);
+        // The tap tells connections apart by this number, and several requests are repeated at one instant.
+        let offset = if matches!(purpose, Purpose::Repeat) { u32::from(client.port()) << 16 } else { 0 };
+        let number = (now.as_micros() as u32).wrapping_add(offset);
+        let stream = Stream::connect(now, number, Tuning::default(), &mut segments);
         let unsent = match &exchange.speaks {
             Speaks::Lines(line) => format!("{line}\r\n"),
             Speaks::Redis(words) => redis(words),
