@@ -143,7 +143,7 @@ fn read_only_redis_answers_as_a_replica_does() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn read_only_postgresql_answers_as_a_standby_does() {
     if !works("psql --version") {
         return;

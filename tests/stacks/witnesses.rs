@@ -131,7 +131,7 @@ fn a_cell_is_judged_only_if_a_check_notices_the_loss_of_its_data() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_check_has_to_notice_lost_orders_and_not_only_a_lost_account() {
     if !has_python() {
         return;
@@ -149,7 +149,7 @@ fn a_check_has_to_notice_lost_orders_and_not_only_a_lost_account() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_file_can_require_that_its_cells_are_judged() {
     if !has_python() {
         return;
@@ -174,7 +174,7 @@ fn a_file_can_require_that_its_cells_are_judged() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn the_cells_of_a_queue_need_a_check_that_notices_its_backlog_and_its_worker() {
     if !has_python() {
         return;
@@ -246,7 +246,7 @@ fn a_failure_goes_to_the_cell_of_the_fault_that_it_needs() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_shared_volume_loses_power_with_all_its_hosts_or_its_cell_is_not_judged() {
     if !has_python() || !has_busybox() {
         return;
