@@ -8,6 +8,7 @@ use super::results::markdown_cell;
 use super::terminal::style::{BAD, FAINT, GOOD, STRONG, paint};
 use super::terminal::wrap::{hanging, padded, width};
 use crate::analysis::campaign::{Counts, KeptDrill, Standing, Survival};
+use crate::model::text::say::counted;
 use crate::running::fuzz::describe_situation;
 
 const TITLE: &str = "What the system survived";
@@ -73,17 +74,23 @@ fn cost(counts: Counts) -> String {
 }
 
 impl Entry {
-    fn of(counts: Counts) -> Self {
+    /// `points` are those that were tried, and all.
+    fn of(counts: Counts, points: Option<(usize, usize)>) -> Self {
         let judged = counts.survived + counts.failed + counts.known;
+        let exit = if counts.with_exit > 0 { "*" } else { "" };
+        let points =
+            points.map(|(tried, all)| format!(", {tried} of {}", counted(all, "point"))).unwrap_or_default();
+
         let text = match counts.standing() {
-            Standing::Survived if counts.with_exit > 0 => format!("survived {judged}*{}", cost(counts)),
-            Standing::Survived => format!("survived {judged}{}", cost(counts)),
+            Standing::Survived => format!("survived {judged}{exit}{points}{}", cost(counts)),
+            Standing::PartlyTried => format!("partly tried{exit}{points}{}", cost(counts)),
             Standing::Failed => format!("FAILED {} of {judged}", counts.failed),
             Standing::Known => format!("known {} of {judged}", counts.known),
             Standing::NotJudged => format!("not judged{}", cost(counts)),
             Standing::NotTried => "not tried".to_owned(),
         };
-        let is_slow = counts.standing() == Standing::Survived && counts.resumed_after_us > Some(SLOW_US);
+        let is_slow = matches!(counts.standing(), Standing::Survived | Standing::PartlyTried)
+            && counts.resumed_after_us > Some(SLOW_US);
         Self { standing: counts.standing(), is_slow, text, why_not_tried: None, seed: None }
     }
 
@@ -92,7 +99,7 @@ impl Entry {
             Standing::Survived if self.is_slow => STRONG,
             Standing::Survived => GOOD,
             Standing::Failed => BAD,
-            Standing::Known | Standing::NotJudged => STRONG,
+            Standing::Known | Standing::PartlyTried | Standing::NotJudged => STRONG,
             Standing::NotTried => FAINT,
         };
         format!("{}{}", paint(style, &self.text), " ".repeat(cells.saturating_sub(self.text.len())))
@@ -100,10 +107,12 @@ impl Entry {
 
     fn markdown(&self) -> String {
         match self.standing {
-            Standing::Survived if self.is_slow => format!("⚠️ **{}**", self.text),
+            Standing::Survived | Standing::PartlyTried if self.is_slow => format!("⚠️ **{}**", self.text),
             Standing::Survived => format!("✅ {}", self.text),
             Standing::Failed => format!("❌ **{}**", self.text),
-            Standing::Known | Standing::NotJudged | Standing::NotTried => self.text.clone(),
+            Standing::Known | Standing::PartlyTried | Standing::NotJudged | Standing::NotTried => {
+                self.text.clone()
+            }
         }
     }
 }
@@ -167,7 +176,7 @@ impl SurvivalTable {
         Some(Self {
             services,
             rows,
-            mixed: Entry::of(survival.mixed),
+            mixed: Entry::of(survival.mixed, None),
             failures,
             notes: legend
                 .into_iter()
@@ -264,5 +273,6 @@ impl SurvivalTable {
 fn entry(survival: &Survival, service: &str, situation: &str) -> Option<Entry> {
     let cell = &survival.cells[survival.position(service, situation)?];
     let seed = cell.example.as_ref().map(|example| example.seed.to_string());
-    Some(Entry { why_not_tried: survival.why_not_tried(cell), seed, ..Entry::of(cell.counts) })
+    let points = cell.points.map(|all| (cell.tried_points.len(), all));
+    Some(Entry { why_not_tried: survival.why_not_tried(cell), seed, ..Entry::of(cell.counts, points) })
 }

@@ -322,7 +322,7 @@ impl Kernel {
 
     /// Moves the clocks. Comes before anything else that happens at this moment.
     pub(crate) fn set_time(&mut self, now: Now) {
-        self.breakpoints.is_hit = false;
+        self.breakpoints.renew();
         let is_stepped = self.clock.set(now);
         (self.net.now, self.fs.now) = (now.instant, self.clock.wall());
         self.fs.set_uptime(now.instant);
@@ -333,6 +333,7 @@ impl Kernel {
 
     /// Lets every thread run until it waits.
     pub(crate) fn run(&mut self) {
+        self.net.held_message.take_if(|_| !self.breakpoints.is_hit);
         while let Some(packet) = self.faults.arrivals.take_due(self.clock.now()) {
             self.net.deliver(&packet);
         }
@@ -341,6 +342,7 @@ impl Kernel {
         self.net.fire_timers();
         self.fire_timers();
         self.settle();
+        self.report_messages();
         self.run_threads();
         for path in std::mem::take(&mut self.fs.temporary.newly_missed) {
             // Before the end of the command that may have failed for lack of it.

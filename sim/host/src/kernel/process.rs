@@ -188,6 +188,7 @@ pub(crate) struct Thread {
     pub(super) slice: Slice,
     pub(super) is_starving: bool,
     pub(super) last_call: Option<u64>,
+    pub(super) readings: super::breakpoints::Readings,
     pub(crate) scheduling: Scheduling,
     pub(crate) cpu_time: Nanos,
     pub(crate) pending: Pending,
@@ -213,6 +214,7 @@ impl Thread {
             slice: Slice::default(),
             is_starving: false,
             last_call: None,
+            readings: super::breakpoints::Readings::default(),
             scheduling: Scheduling {
                 nice: 0,
                 policy: libc::SCHED_OTHER,

@@ -380,7 +380,15 @@ impl Kernel {
             return false;
         }
         let Some(request) = self.enter() else { return true };
-        self.call = Call { request, began: self.clock.seen(), ..Call::default() };
+        let call = Call { request, began: self.clock.seen(), ..Call::default() };
+
+        self.report_readings(call.request.number);
+        if self.breakpoints.is_hit {
+            // The clock is read when the thread runs again.
+            self.thread_mut().call = Some(call);
+            return true;
+        }
+        self.call = call;
         self.execute()
     }
 
@@ -393,13 +401,17 @@ impl Kernel {
             self.memory.borrow_mut().activate(space);
             let thread = self.threads.get_mut(&tid)?;
             let lead = self.clock.lead();
-            runner::allow_readings(lead, thread.slice.lead_limit(lead));
+            let lead_limit =
+                if self.breakpoints.traps(thread.readings) { lead } else { thread.slice.lead_limit(lead) };
+            runner::allow_readings(lead, lead_limit);
             let probed = std::mem::take(&mut search.steps);
             let stop = thread.context.run(probed);
 
             let new_lead = runner::lead();
             if new_lead > lead {
-                thread.slice.count_readings((new_lead - lead) / READING_NANOS);
+                let readings = (new_lead - lead) / READING_NANOS;
+                thread.slice.count_readings(readings);
+                thread.readings.count += readings;
                 self.set_lead(new_lead);
             }
 
@@ -440,6 +452,7 @@ impl Kernel {
         let result = syscall::dispatch(self);
         if let Some(effect) = self.breakpoints.effect.take() {
             self.report_call(effect);
+            self.report_messages();
         }
         let number = self.call.request.number;
         let result = match result {

@@ -5,11 +5,12 @@ use std::ops::Range;
 
 use firedrill::inspect::{ConnectionId, ForgottenBy};
 use firedrill::orchestrator::{Caller, Traffic};
+use firedrill::scenario::Operation;
 use firedrill_world::Instant;
 use rustix::io::Errno;
 
 use super::packet::{Body, Flag, Packet, Segment, is_for_many};
-use super::tap::Tap;
+use super::tap::{Message, Tap};
 use super::tcp::Stream;
 use super::{Listener, Network, Protocol, Received, Socket, SocketId, Target};
 use crate::abi::{ANY, ERR, HUP, IN, OUT, RDHUP, require, when};
@@ -319,7 +320,7 @@ impl Network {
         let result = action(stream, now, &mut out);
 
         if let Some(tap) = &mut tcp.tap {
-            tap.follow(now, stream, &mut self.traffic);
+            tap.follow(now, stream, &mut self.traffic, &mut self.messages);
         }
 
         note_state(from, to, stream);
@@ -350,7 +351,7 @@ impl Network {
 
         let protocol = self.sockets.get_mut(&id).map(|socket| &mut socket.protocol);
         if let Some(Protocol::Tcp(Tcp { tap: Some(tap), .. })) = protocol {
-            tap.write(self.now, &data[..taken], &mut self.traffic);
+            tap.write(self.now, &data[..taken], &mut self.traffic, &mut self.messages);
         }
         Ok(taken)
     }
@@ -475,6 +476,7 @@ impl Network {
             note_forgotten(connection, ForgottenBy::Fault);
         }
 
+        self.lose_held_message(ends);
         self.change_stream(self.streams[&ends], |stream, now, out| {
             // Otherwise the peer would soon send again what has arrived, and find out.
             stream.say(out);
@@ -482,6 +484,23 @@ impl Network {
             stream.receive(now, &reset, out);
             out.extend(tells_peer.then_some(reset));
         });
+    }
+
+    /// A connection that breaks at a breakpoint takes its request or reply with it.
+    fn lose_held_message(&mut self, ends: (SocketAddr, SocketAddr)) {
+        let id = self.streams[&ends];
+        let is_its_own =
+            |stream: &Stream, held: &Message| held.connection.0 == stream.id() && held.port == ends.0.port();
+
+        let Some(held) = self.held_message.clone() else { return };
+        let Some(stream) = self.tcp(id).stream.as_mut().filter(|stream| is_its_own(stream, &held)) else {
+            return;
+        };
+        if held.operation == Operation::Request {
+            stream.discard_unread();
+        } else {
+            self.outgoing.retain(|packet| (packet.from, packet.to) != ends);
+        }
     }
 
     /// `/proc/net/tcp` or `/proc/net/tcp6`.

@@ -116,6 +116,10 @@ pub(crate) struct Network {
     /// Whether the requests of other hosts are [followed](tap), and what has been seen of them.
     pub(crate) is_tapped: bool,
     pub(crate) traffic: Vec<Traffic>,
+    /// The requests and replies that breakpoints have yet to see.
+    pub(crate) messages: Vec<tap::Message>,
+    /// The one at which this host stands still.
+    pub(crate) held_message: Option<tap::Message>,
     /// The port whose listener takes all new connections of other hosts, as after a DNAT rule.
     pub(crate) diverted_to: Option<u16>,
     sockets: IdMap<SocketId, Socket>,
@@ -161,6 +165,8 @@ impl Network {
             is_tapped: false,
             diverted_to: None,
             traffic: Vec::new(),
+            messages: Vec::new(),
+            held_message: None,
             sockets: IdMap::new(),
             last_id: 0,
             bound: BTreeMap::new(),

@@ -2,15 +2,17 @@
 //!
 //! Invariant: a tap only reads. A run is the same with and without it.
 
+use std::collections::VecDeque;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 
 use firedrill::orchestrator::{self, Caller, ConnectionNumber, ExchangeId, Traffic};
+use firedrill::scenario::{Operation, RequestKind};
 use firedrill_world::{Duration, HostIx, Instant};
 
 use super::Network;
 use super::tcp::Stream;
-use crate::protocols::{Decoder, Outcome, Progress, Protocol};
+use crate::protocols::{Decoder, Outcome, Progress, Protocol, Sequence};
 
 /// Where the testbed's repetitions of a request come from. Its probes have another address, and are nobody's work.
 pub(crate) const REPEATER: Ipv4Addr = Ipv4Addr::new(10, 255, 0, 2);
@@ -19,6 +21,25 @@ const REPEATABLE_BYTES_MAX: usize = 8 * 1024;
 
 /// A caller that closes sooner than this after its last bytes has said farewell, and has not waited for a reply.
 const WAITED_MIN: Duration = Duration::from_millis(10);
+
+/// A request that has just arrived, or a reply that has just been written. A breakpoint may wait for it.
+#[derive(Debug, Clone)]
+pub(crate) struct Message {
+    /// `Request` or `Reply`.
+    pub(crate) operation: Operation,
+    pub(crate) connection: ConnectionNumber,
+    pub(crate) caller: HostIx,
+    pub(crate) port: u16,
+    pub(crate) kind: RequestKind,
+}
+
+/// A request whose reply has not been written.
+#[derive(Debug)]
+struct Pending {
+    number: u64,
+    kind: RequestKind,
+    is_http: bool,
+}
 
 /// One end of a connection.
 #[derive(Debug)]
@@ -50,6 +71,9 @@ pub(super) struct ServerTap {
     written: u64,
     /// Empty between calls, and kept for its allocation.
     progress: Vec<Progress>,
+    sequence: Sequence,
+    /// The decoder bounds their number.
+    pending: VecDeque<Pending>,
 }
 
 impl Network {
@@ -87,17 +111,29 @@ impl Tap {
     }
 
     /// Comes after each change of the stream.
-    pub(super) fn follow(&mut self, now: Instant, stream: &Stream, traffic: &mut Vec<Traffic>) {
+    pub(super) fn follow(
+        &mut self,
+        now: Instant,
+        stream: &Stream,
+        traffic: &mut Vec<Traffic>,
+        messages: &mut Vec<Message>,
+    ) {
         match self {
-            Self::Server(tap) => tap.follow(stream, traffic),
+            Self::Server(tap) => tap.follow(stream, traffic, messages),
             Self::Caller(tap) => tap.follow(now, stream, traffic),
         }
     }
 
     /// The stream has taken these bytes from the program.
-    pub(super) fn write(&mut self, now: Instant, bytes: &[u8], traffic: &mut Vec<Traffic>) {
+    pub(super) fn write(
+        &mut self,
+        now: Instant,
+        bytes: &[u8],
+        traffic: &mut Vec<Traffic>,
+        messages: &mut Vec<Message>,
+    ) {
         match self {
-            Self::Server(tap) => tap.write(bytes, traffic),
+            Self::Server(tap) => tap.write(bytes, traffic, messages),
             Self::Caller(tap) => tap.waits_since = tap.waits_since.or(Some(now)),
         }
     }
@@ -138,14 +174,17 @@ impl ServerTap {
             received: 0,
             written: 0,
             progress: Vec::new(),
+            sequence: Sequence::default(),
+            pending: VecDeque::new(),
         }
     }
 
     /// Takes in what has arrived, whether or not the program ever reads it, and notices the end of the connection.
-    fn follow(&mut self, stream: &Stream, traffic: &mut Vec<Traffic>) {
+    fn follow(&mut self, stream: &Stream, traffic: &mut Vec<Traffic>, messages: &mut Vec<Message>) {
         for bytes in stream.arrived_since(self.received).into_iter().filter(|bytes| !bytes.is_empty()) {
             self.received += bytes.len() as u64;
             self.decoder.request_bytes(bytes, &mut self.progress);
+            self.note_requests(bytes, messages);
             self.report(bytes, traffic);
         }
 
@@ -155,10 +194,51 @@ impl ServerTap {
         }
     }
 
-    fn write(&mut self, bytes: &[u8], traffic: &mut Vec<Traffic>) {
+    fn write(&mut self, bytes: &[u8], traffic: &mut Vec<Traffic>, messages: &mut Vec<Message>) {
         self.written += bytes.len() as u64;
         self.decoder.reply_bytes(bytes, &mut self.progress);
+        self.note_replies(bytes, messages);
         self.report(&[], traffic);
+    }
+
+    fn note_requests(&mut self, arrived: &[u8], messages: &mut Vec<Message>) {
+        for progress in &self.progress {
+            let Progress::Asked { number, request } = progress else { continue };
+            let kind = if request.protocol == Protocol::Bytes {
+                RequestKind::Place(self.sequence.next(arrived))
+            } else {
+                RequestKind::Decoded(request.kind.clone())
+            };
+
+            messages.extend(self.message(Operation::Request, kind.clone()));
+            self.pending.push_back(Pending {
+                number: *number,
+                kind,
+                is_http: request.protocol == Protocol::Http,
+            });
+        }
+    }
+
+    fn note_replies(&mut self, written: &[u8], messages: &mut Vec<Message>) {
+        let ended = self.progress.iter().filter_map(|progress| match progress {
+            Progress::Ended { number, .. } => Some(*number),
+            Progress::Asked { .. } => None,
+        });
+
+        // An HTTP reply may end only with its connection, and the work is done when its status line is written.
+        let is_final_status =
+            written.starts_with(b"HTTP/1.") && written.get("HTTP/1.1 ".len()) != Some(&b'1');
+        let begun = self.pending.front().filter(|oldest| oldest.is_http && is_final_status);
+        let last_answered = ended.max().max(begun.map(|oldest| oldest.number));
+
+        while let Some(answered) = self.pending.pop_front_if(|oldest| Some(oldest.number) <= last_answered) {
+            messages.extend(self.message(Operation::Reply, answered.kind));
+        }
+    }
+
+    fn message(&self, operation: Operation, kind: RequestKind) -> Option<Message> {
+        let Caller::Host(caller) = self.caller else { return None };
+        Some(Message { operation, connection: self.connection, caller, port: self.port, kind })
     }
 
     /// `arrived` are the bytes that have caused the progress.
@@ -179,6 +259,7 @@ impl ServerTap {
                     Traffic::Asked(ExchangeId(self.connection, number), request)
                 }
                 Progress::Ended { number, outcome } => {
+                    self.pending.pop_front_if(|oldest| oldest.number == number);
                     let outcome = match outcome {
                         Outcome::Success => orchestrator::Outcome::Success,
                         Outcome::Rejected => orchestrator::Outcome::Rejected,

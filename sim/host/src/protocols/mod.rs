@@ -14,6 +14,7 @@ mod bytes;
 mod codec;
 mod exchange;
 mod http;
+mod place;
 mod postgres;
 mod redis;
 mod sql;
@@ -21,6 +22,7 @@ mod sql;
 use codec::{Codec, Fallback};
 use exchange::Exchanges;
 pub(crate) use exchange::{Outcome, Progress, Protocol};
+pub(crate) use place::Sequence;
 
 /// Follows one TCP connection.
 #[derive(Debug, Default)]

@@ -337,7 +337,10 @@ impl Host {
 
             let mut to_clients = Vec::new();
             self.record_answers();
-            for packet in self.kernel.net.outgoing.drain(..) {
+            // A reply at a breakpoint leaves with the next input, unless the step loses it.
+            let sendable =
+                if self.kernel.net.held_message.is_some() { 0 } else { self.kernel.net.outgoing.len() };
+            for packet in self.kernel.net.outgoing.drain(..sendable) {
                 if packet.to.ip() == CLIENTS || packet.to.ip() == REPEATER {
                     to_clients.push(packet)
                 } else {

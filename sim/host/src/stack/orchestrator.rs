@@ -436,6 +436,13 @@ impl Orchestrator<Host> for Orchestration {
         }
     }
 
+    fn set_silence(&mut self, is_silent: bool, sim: &mut Sim) {
+        self.checks.is_silent = is_silent;
+        for host in self.hosts() {
+            instruct(sim, host, Instruction::Silence(is_silent));
+        }
+    }
+
     fn advance(&mut self, sim: &mut Sim) -> bool {
         // The command of a step may still do harm. Each has a timeout.
         let is_at_work = |host| sim.machine(HostIx(host)).is_some_and(Host::has_step);

@@ -20,14 +20,14 @@ use crate::model::outcome::Failure;
 use crate::model::record::{Expectation, Record, ServiceWork};
 use crate::model::scenario::stack::Faults;
 use crate::model::scenario::{
-    Demands, Dialect, DrillSpec, Fact, FaultSet, FuzzOptions, MEETS_WORK, Pattern, Purpose, SEEDS_A_BOOT,
-    ServiceCall, Start, Trigger, describe, earliest_with_breakpoints, shared_boot, with_backend,
-    without_steps,
+    Breakpoint, Demands, Dialect, DrillSpec, Fact, FaultSet, FuzzOptions, MEETS_WORK, Pattern, Purpose,
+    SEEDS_A_BOOT, ServiceCall, Start, Trigger, describe, earliest_with_breakpoints, shared_boot,
+    with_backend, without_steps,
 };
 use crate::model::verdict::{Cause, Process};
 use crate::running::drill::{Driver, Options, Random, first_influence, random_drills, recovery, survey};
 use crate::running::fuzz::{
-    Control, CrashPoints, Extent, Harm, POWER_LOSS, Rota, confine, draw_drill, fit_to_stack,
+    Control, CrashPoints, Extent, Harm, POWER_LOSS, Rota, SeedOrder, confine, draw_drill, fit_to_stack,
     may_end_below_quorum, spare,
 };
 use crate::running::pool::{Lookahead, Pool, Reuse, RunRequest};
@@ -47,6 +47,7 @@ pub(crate) struct RandomDrills<S: Driver> {
     crash_points: Option<u64>,
     /// The table of situations before any drill.
     survival: Survival,
+    order: Option<SeedOrder>,
 }
 
 impl<S: Driver> RandomDrills<S> {
@@ -60,13 +61,18 @@ impl<S: Driver> RandomDrills<S> {
     ) -> Self {
         let words = S::dialect();
         let mut survival = Survival::default();
+        let mut order = None;
         let random = match &like {
             Some(like) if words.capabilities.programs => {
-                let play = |drill| pool.play(&RunRequest::new(drill).with(Options::TOLD), stop);
+                let play = |drill, options| {
+                    pool.play(&RunRequest::new(drill).with(options).reusing(Reuse::SETUP), stop)
+                };
                 let survey = survey(&pool.system, like, &tuning, &play);
                 let rota = Rota { like, words: &words, tuning: &tuning, survey: survey.as_ref() };
                 survival =
                     Survival::new(rota, |controls| play_controls(&pool, rota, &demands, controls, stop));
+                // Without a set-up, neighbouring seeds share a boot, and have to stay together.
+                order = like.has_setup().then(|| SeedOrder::new(rota));
                 random_drills(&pool.system, Some(like), tuning.clone(), survey)
             }
             Some(like) => {
@@ -79,7 +85,7 @@ impl<S: Driver> RandomDrills<S> {
             None => pool.system.random_with(None, tuning.clone()),
         };
         let survival = survival.requiring_judged(tuning.requires_judged);
-        Self { tuning, survival, ..Self::of(pool, backend, like, &demands, random) }
+        Self { tuning, survival, order, ..Self::of(pool, backend, like, &demands, random) }
     }
 
     /// Those of [`draw_drill`], which the seed and the file alone decide.
@@ -135,6 +141,7 @@ impl<S: Driver> RandomDrills<S> {
             random,
             crash_points: None,
             survival: Survival::default(),
+            order: None,
         }
     }
 
@@ -142,7 +149,10 @@ impl<S: Driver> RandomDrills<S> {
         let options = if for_corpus { Options::TOLD } else { Options::default() };
         let shared = match self.crash_points {
             Some(_) => first_influence(drill, power_loss(drill).unwrap_or_default()),
-            None => shared_boot(drill).and_then(|boot| Some(boot.min(first_influence(drill, 0)?))),
+            None => drill
+                .shared_until
+                .or(shared_boot(drill))
+                .and_then(|boot| Some(boot.min(first_influence(drill, 0)?))),
         };
 
         let with_goals = DrillSpec { expects: self.kept.with_goals(&drill.expects), ..drill.clone() };
@@ -196,12 +206,17 @@ impl<S: Driver> RandomDrills<S> {
                 drill.resumes.as_ref().is_some_and(|it| it.has_service(&service.name))
             };
             let judged = || record.services.iter().filter(is_judged);
+            let point_of = |firing: &crate::model::record::Firing| {
+                let breakpoint = Breakpoint::of_step(&drill.steps[firing.step.0])?;
+                purpose.points.iter().find(|(aimed, _)| aimed == breakpoint).map(|(_, position)| *position)
+            };
             let power_loss_cell = self.survival.position(&purpose.service, POWER_LOSS);
             Some(Attempt {
                 cell,
                 needed_cell: has_struck.then_some(cell),
                 power_loss_cell: power_loss_cell.filter(|_| purpose.adds_power_loss),
                 has_struck,
+                points: acted.iter().filter_map(point_of).collect(),
                 has_given_up,
                 has_met_service: own.is_none_or(|service| service.is_met),
                 is_unasked: is_unasked(drill, purpose, &record),
@@ -418,6 +433,14 @@ impl<S: Driver> Draws for RandomDrills<S> {
 
     fn venue(&self, _seed: u64) -> &'static str {
         S::ENGINE
+    }
+
+    fn round_length(&self) -> u64 {
+        self.order.as_ref().map_or(1, SeedOrder::round_length)
+    }
+
+    fn order_round(&self, seeds: &mut Vec<u64>) {
+        self.order.iter().for_each(|order| seeds.order_by_key(|seed| order.priority(*seed)));
     }
 
     fn batch(&self) -> u64 {

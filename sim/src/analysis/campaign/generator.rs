@@ -57,6 +57,14 @@ pub trait Draws: Drills + Send + Sync {
     fn batch(&self) -> u64 {
         1
     }
+
+    /// How many of a campaign's seeds are [ordered](Self::order_round) together.
+    fn round_length(&self) -> u64 {
+        1
+    }
+
+    /// Puts the seeds first that are the likeliest to fail.
+    fn order_round(&self, _seeds: &mut Vec<u64>) {}
 }
 
 /// See [`Generator::prober`].
@@ -83,6 +91,14 @@ pub trait Generator: Send + Sync {
 
     /// How many seeds a thread takes at a time.
     fn batch(&self) -> u64;
+
+    /// As [`Draws::round_length`].
+    fn round_length(&self) -> u64 {
+        1
+    }
+
+    /// As [`Draws::order_round`].
+    fn order_round(&self, _seeds: &mut Vec<u64>) {}
 
     /// Plays drills, by place and seed, until one is stopped, or one fails and `fail_fast` is set. Each seed gets a result.
     ///
@@ -146,6 +162,15 @@ where
 
     fn batch(&self) -> u64 {
         self.0.batch()
+    }
+
+    fn round_length(&self) -> u64 {
+        // A corpus finds the place of a drill by its seed.
+        if self.1.is_on() || self.1.file(0).is_some() { 1 } else { self.0.round_length() }
+    }
+
+    fn order_round(&self, seeds: &mut Vec<u64>) {
+        self.0.order_round(seeds);
     }
 
     fn play(&self, batch: &[(u64, u64)], fail_fast: bool, stops: &Stops) -> Result<Vec<Tested>, Halt> {
@@ -272,7 +297,7 @@ fn test<D: Draws>(
 /// Plays a failed drill of a situation again with fewer faults, to find the cell that its failure belongs to.
 fn with_needed_cell<D: Draws>(draws: &D, drill: &D::Drill, mut tested: Tested, stop: &Stop) -> Tested {
     let has_failed = tested.failure.is_some() && tested.void.is_none();
-    let Some(mut attempt) = tested.attempt.filter(|_| has_failed) else { return tested };
+    let Some(mut attempt) = tested.attempt.clone().filter(|_| has_failed) else { return tested };
 
     let fails_without = |faults: &FaultSet| {
         let fewer = draws.without(drill, faults);

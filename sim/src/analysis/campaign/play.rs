@@ -1,6 +1,6 @@
 //! Hands out the seeds of a campaign to threads, and gathers the report.
 //!
-//! Seeds are handed out in order and added to the report in order, so the report does not depend on the number of threads. Only if a
+//! Seeds are handed out in a fixed order and added to the report in that order, so the report does not depend on the number of threads. Only if a
 //! drill is stopped, or never returns, do the finished seeds after it leave a gap.
 
 use std::collections::BTreeMap;
@@ -41,6 +41,32 @@ pub struct Plan {
     pub budget: Option<Duration>,
     /// Ends everything.
     pub stop: Stop,
+}
+
+impl Plan {
+    /// The seeds of the round that a place is in, in the order in which they are played, and the place of the first.
+    fn round_at(&self, generator: &dyn Generator, place: u64) -> (u64, Vec<u64>) {
+        let length = generator.round_length();
+        let first = place - place % length;
+
+        let places = first..first.saturating_add(length);
+        let mut seeds = places.map_while(|place| self.shard.nth(self.seeds, place)).collect();
+        if length > 1 {
+            generator.order_round(&mut seeds);
+        }
+        (first, seeds)
+    }
+
+    /// The seed that is played in a place.
+    pub(crate) fn seed_at(&self, generator: &dyn Generator, place: u64) -> Option<u64> {
+        let (first, seeds) = self.round_at(generator, place);
+        seeds.get(usize::try_from(place - first).ok()?).copied()
+    }
+
+    fn place_of(&self, generator: &dyn Generator, seed: u64) -> u64 {
+        let (first, seeds) = self.round_at(generator, self.shard.place(self.seeds, seed));
+        first + seeds.iter().take_while(|other| **other != seed).count() as u64
+    }
 }
 
 /// How far a campaign has come.
@@ -195,7 +221,7 @@ fn gather<'a>(
             Wish::Finish => crew.closed.now(),
             Wish::Abandon { seed } => {
                 results.try_iter().try_for_each(|batch| take(&mut early, batch))?;
-                let place = plan.shard.place(plan.seeds, seed);
+                let place = plan.place_of(&**generator, seed);
                 if place >= next && !early.contains_key(&place) {
                     report.add_hung(seed, generator.venue(seed));
                     report.complete = false;
@@ -203,7 +229,7 @@ fn gather<'a>(
 
                     // The other threads are not waited for either.
                     for other in running.into_iter().flatten().filter(|other| *other != seed) {
-                        let place = plan.shard.place(plan.seeds, other);
+                        let place = plan.place_of(&**generator, other);
                         report
                             .cut_off
                             .extend((place >= next && !early.contains_key(&place)).then_some(other));
@@ -256,7 +282,7 @@ impl Crew<'_> {
             let first = self.next.fetch_add(generator.batch(), Ordering::Relaxed);
             let places = first..first + generator.batch();
             let batch: Vec<_> =
-                places.map_while(|place| Some((place, plan.shard.nth(plan.seeds, place)?))).collect();
+                places.map_while(|place| Some((place, plan.seed_at(&**generator, place)?))).collect();
             let Some(&(_, seed)) = batch.first() else { break };
             let is_late = generator.file(first).is_none() && stops.begin.is_due();
             self.playing[job].store(seed, Ordering::Relaxed);

@@ -279,7 +279,7 @@ impl Report {
         } else if let Some(failure) = &tested.failure {
             let failed = self.failed(failure, &tested.identity);
             failed.liveness = tested.liveness;
-            if failed.seeds.is_empty() {
+            if failed.seeds.first().is_none_or(|first| seed < *first) {
                 failed.first_facts = tested.facts.as_deref().cloned();
             }
             if !tested.left_out.is_empty() {

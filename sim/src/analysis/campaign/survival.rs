@@ -12,7 +12,7 @@ use super::witness::ControlResult;
 use crate::model::record::basis::FAULTS;
 use crate::model::scenario::MEETS_WORK;
 use crate::model::text::say::time;
-use crate::running::fuzz::{Control, Pair, Rota, round_length};
+use crate::running::fuzz::{Age, Control, Pair, Rota};
 
 /// The table of one campaign. It is empty for other systems.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,6 +33,9 @@ pub(crate) struct Survival {
     /// The services that may lose their data, according to the file.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     disposable: Vec<String>,
+    /// How long the load ran to find rare file operations. `None` if no service under test has data.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    age: Option<Age>,
     /// Whether the file asks that no cell is left unjudged.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     require_judged: bool,
@@ -45,6 +48,11 @@ pub(crate) struct Cell {
     pub(crate) situation: String,
     #[serde(flatten)]
     pub(crate) counts: Counts,
+    /// How many points its situation goes through, and the positions of those that a drill has survived.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) points: Option<usize>,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(crate) tried_points: BTreeSet<usize>,
     /// Why the file rules it out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     obstacle: Option<String>,
@@ -113,15 +121,17 @@ impl Doubt {
         }
 
         // A waiver lets the campaign pass. It does not turn a drill that tested nothing into one that was survived.
-        if tested.attempt.is_some_and(|attempt| !attempt.has_struck) || tested.basis.has_missed(FAULTS) {
+        if tested.attempt.as_ref().is_some_and(|attempt| !attempt.has_struck)
+            || tested.basis.has_missed(FAULTS)
+        {
             Some(Self::NoEffect)
         } else if tested.basis.has_missed(MEETS_WORK.name) {
             Some(Self::NoWork)
         } else if tested.basis.missed().is_some() || tested.void.is_some() {
             Some(Self::NotChecked)
-        } else if tested.attempt.is_some_and(|attempt| !attempt.has_met_service) {
+        } else if tested.attempt.as_ref().is_some_and(|attempt| !attempt.has_met_service) {
             Some(Self::IdleService)
-        } else if tested.attempt.is_some_and(|attempt| attempt.is_unasked) {
+        } else if tested.attempt.as_ref().is_some_and(|attempt| attempt.is_unasked) {
             Some(Self::UnaskedService)
         } else {
             None
@@ -174,6 +184,9 @@ pub(crate) struct Counts {
     /// How many of the inconclusive drills had their fault, but nothing that would have noticed a failure.
     #[serde(default)]
     pub(crate) not_judged: u64,
+    /// How many of the inconclusive drills will count as survived once the remaining points of their cell are tried.
+    #[serde(default)]
+    pub(crate) partly_tried: u64,
     /// The requests that services failed in the drills that were survived or not judged.
     #[serde(default)]
     pub(crate) failed_requests: u64,
@@ -189,6 +202,7 @@ pub(crate) enum Standing {
     Survived,
     Failed,
     Known,
+    PartlyTried,
     NotJudged,
     NotTried,
 }
@@ -199,6 +213,7 @@ impl Counts {
             Self { failed: 1.., .. } => Standing::Failed,
             Self { known: 1.., .. } => Standing::Known,
             Self { survived: 1.., .. } => Standing::Survived,
+            Self { partly_tried: 1.., .. } => Standing::PartlyTried,
             Self { not_judged: 1.., .. } => Standing::NotJudged,
             _ => Standing::NotTried,
         }
@@ -216,7 +231,7 @@ impl Counts {
         self.inconclusive += u64::from(doubt.is_some());
         self.not_judged += u64::from(is_unjudged);
 
-        let Some(attempt) = tested.attempt else { return };
+        let Some(attempt) = &tested.attempt else { return };
         self.with_exit += u64::from(doubt.is_none() && attempt.has_given_up);
 
         // What the services did is known even where nothing looks at their data.
@@ -233,12 +248,24 @@ impl Counts {
         self.known += other.known;
         self.inconclusive += other.inconclusive;
         self.not_judged += other.not_judged;
+        self.partly_tried += other.partly_tried;
         self.failed_requests += other.failed_requests;
         self.resumed_after_us = self.resumed_after_us.max(other.resumed_after_us);
     }
 }
 
 impl Cell {
+    /// Drills count as survived only once every point has been tried.
+    fn settle(&mut self) {
+        let counts = &mut self.counts;
+        let passed = counts.survived + counts.partly_tried;
+        let is_whole = self.points.is_none_or(|points| self.tried_points.len() >= points);
+
+        counts.inconclusive -= counts.partly_tried;
+        (counts.survived, counts.partly_tried) = if is_whole { (passed, 0) } else { (0, passed) };
+        counts.inconclusive += counts.partly_tried;
+    }
+
     /// Why none of its drills can count as survived.
     fn lack(&self) -> Option<Doubt> {
         if self.unnoticed.is_some() {
@@ -257,7 +284,7 @@ impl Survival {
         let needed: Vec<_> = pairs.iter().map(needed_by).collect();
         let controls = play(needed.iter().flatten().flatten().cloned().collect());
 
-        let mut survival = Self::of_pairs(&pairs, round_length(&pairs));
+        let mut survival = Self::of_pairs(&pairs, rota.schedule().1.length());
         for (cell, lists) in survival.cells.iter_mut().zip(&needed) {
             let unnoticed = |list: &Vec<Control>| {
                 let mut results = controls.iter().filter(|result| list.contains(&result.control));
@@ -270,6 +297,7 @@ impl Survival {
             shortened_to_us: rota.shortening_limit().map(micros),
             unused: rota.unused_dependencies(),
             disposable: rota.disposable_services(),
+            age: rota.survey.and_then(|survey| survey.age.clone()),
             controls,
             ..survival
         }
@@ -294,6 +322,8 @@ impl Survival {
             service: pair.service.clone(),
             situation: pair.situation().to_owned(),
             counts: Counts::default(),
+            points: Some(pair.points).filter(|points| *points > 0),
+            tried_points: BTreeSet::new(),
             obstacle: pair.obstacle.map(str::to_owned),
             unnoticed: None,
             spared_sharer: pair.spared_sharer.clone(),
@@ -318,7 +348,7 @@ impl Survival {
         }
 
         let has_failed = tested.failure.is_some() && tested.void.is_none();
-        let Some(attempt) = tested.attempt else {
+        let Some(attempt) = &tested.attempt else {
             let has_no_witness =
                 !self.controls.is_empty() && self.controls.iter().all(|result| !result.noticed);
             let doubt = Doubt::of(tested).or(has_no_witness.then_some(Doubt::NoWitness));
@@ -328,7 +358,9 @@ impl Survival {
         if has_failed && let Some(blamed) = attempt.needed_cell {
             let cell = &mut self.cells[blamed];
             cell.counts.failed += 1;
-            cell.example.get_or_insert_with(|| Example::of(tested));
+            if cell.example.as_ref().is_none_or(|example| tested.seed < example.seed) {
+                cell.example = Some(Example::of(tested));
+            }
             if blamed == attempt.cell {
                 return;
             }
@@ -339,7 +371,9 @@ impl Survival {
         cell.counts.add(tested, doubt);
         if tested.basis.known.is_none() {
             cell.doubts.extend(doubt);
+            cell.tried_points.extend(attempt.points.iter().filter(|_| doubt.is_none()));
         }
+        cell.settle();
     }
 
     pub(super) fn merge(&mut self, other: Self) {
@@ -361,6 +395,11 @@ impl Survival {
             let own = &mut self.cells[index];
             own.counts.merge(cell.counts);
             own.doubts.extend(cell.doubts);
+            // Positions in another list mean other points.
+            if own.points == cell.points {
+                own.tried_points.extend(cell.tried_points);
+            }
+            own.settle();
             own.unnoticed = own.unnoticed.take().or(cell.unnoticed);
             own.spared_sharer = own.spared_sharer.take().or(cell.spared_sharer);
             own.example =
@@ -375,6 +414,7 @@ impl Survival {
         let mut caveats = Vec::new();
         let mut all = self.mixed;
         self.cells.iter().for_each(|cell| all.merge(cell.counts));
+        all.survived += all.partly_tried;
 
         // A check that always fails has noticed nothing.
         let noticed: Vec<_> =
@@ -385,6 +425,13 @@ impl Survival {
                 noticed.join("; ")
             ));
         }
+        if self.cells.iter().any(|cell| cell.counts.standing() == Standing::PartlyTried) {
+            caveats.push(format!(
+                "Cells that are partly tried go on with their next points in each further round of {} seeds.",
+                self.round
+            ));
+        }
+        caveats.extend(self.age.iter().map(describe_age));
         if !self.disposable.is_empty() {
             caveats.push(format!(
                 "Lost data was not looked for in what is `disposable`: {}.",
@@ -399,11 +446,10 @@ impl Survival {
             caveats.push(format!("No host sent steady requests to {service} in the survey, so its faults may have tested little."));
         }
 
-        if self
-            .cells
-            .iter()
-            .any(|cell| cell.counts.standing() == Standing::Survived && cell.counts.with_exit > 0)
-        {
+        if self.cells.iter().any(|cell| {
+            matches!(cell.counts.standing(), Standing::Survived | Standing::PartlyTried)
+                && cell.counts.with_exit > 0
+        }) {
             caveats.push(
                 "In cells with an asterisk, a service exited by itself, and had to be started again."
                     .to_owned(),
@@ -427,6 +473,10 @@ impl Survival {
         (!self.is_empty()).then(|| (judged.count(), allowed().count()))
     }
 
+    pub(crate) fn partly_tried(&self) -> usize {
+        self.cells.iter().filter(|cell| cell.counts.standing() == Standing::PartlyTried).count()
+    }
+
     /// Why a cell was not tried or not judged, if that is so.
     pub(crate) fn why_not_tried(&self, cell: &Cell) -> Option<String> {
         match &cell.obstacle {
@@ -440,5 +490,19 @@ impl Survival {
                 Some(format!("no such drill was played; any {} consecutive seeds include one", self.round))
             }
         }
+    }
+}
+
+fn describe_age(age: &Age) -> String {
+    let ran = time(Duration::from_secs(age.ran_us / 1_000_000));
+    match &age.failure {
+        Some(rule) => format!(
+            "Without any fault, the load broke `{rule}` after {ran}, so the system aged no further. Use `run` with a longer `time_limit` to see why."
+        ),
+        None if age.ran_us == 0 => {
+            "The system did not age, because its load is expensive. Set `age` in [fuzz] to crash it in compactions and the like.".to_owned()
+        }
+        None if age.is_limited_by_cost => format!("The system aged for {ran}, which used up its budget. `age` in [fuzz] extends that."),
+        None => format!("The system aged for {ran}, in search of rare file operations. `age` in [fuzz] extends that."),
     }
 }

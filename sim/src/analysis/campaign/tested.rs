@@ -74,7 +74,7 @@ pub struct Tested {
 }
 
 /// A drill's attempt at one cell of the table of situations.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(crate) struct Attempt {
     /// The index of the cell.
     pub(crate) cell: usize,
@@ -84,6 +84,8 @@ pub(crate) struct Attempt {
     pub(crate) power_loss_cell: Option<usize>,
     /// Whether the fault of the situation had an effect.
     pub(crate) has_struck: bool,
+    /// The positions of the points at which it had one.
+    pub(crate) points: Vec<usize>,
     /// Whether a service exited by itself, and an excuse or its `restart` policy accepted that.
     pub(crate) has_given_up: bool,
     /// Whether a fault met the work of the cell's own service.

@@ -14,8 +14,8 @@ use super::plainer::{is_valid, shorter_wait};
 use crate::model::ordering::OrderByKey;
 use crate::model::record::{Call, Record};
 use crate::model::scenario::{
-    Breakpoint, DrillSpec, JITTER, Pattern, Start, Step, StepIx, Subject, Target, Trigger, Variant,
-    earliest_with_breakpoints, without_steps,
+    Breakpoint, CallFilter, DrillSpec, JITTER, Pattern, Start, Step, StepIx, Subject, Target, Trigger,
+    Variant, earliest_with_breakpoints, without_steps,
 };
 use crate::running::drill::{Driver, Options, recovery};
 use crate::running::fuzz::{Recovery, shape};
@@ -351,7 +351,7 @@ fn wait_for(drill: &mut DrillSpec, index: usize, trigger: Trigger) {
 fn calls_before(calls: &[Call], at_us: u64, step: &Step<Trigger>) -> Vec<Trigger> {
     let kind = |call: &Call| (call.host, call.operation, shape(call));
     let mut seen = BTreeSet::new();
-    let before = calls.iter().rev().filter(|call| call.at_us <= at_us);
+    let before = calls.iter().rev().filter(|call| call.at_us <= at_us && call.operation.is_output());
     let mut recent: Vec<&Call> = before.filter(|call| seen.insert(kind(call))).take(ANCHORS_MAX).collect();
     // The calls of the host that the step strikes come first.
     recent.order_by_key(|call| step.action.args.named().all(|host| host.0 != call.host));
@@ -363,7 +363,14 @@ fn calls_before(calls: &[Call], at_us: u64, step: &Step<Trigger>) -> Vec<Trigger
         let from_us = if alike.len() <= RARE_MAX { 0 } else { call.at_us - call.at_us % 1_000 };
         let nth = alike.iter().filter(|other| (from_us..=call.at_us).contains(&other.at_us)).count() as u64;
         let from = Some(Duration::from_micros(from_us));
-        Trigger::Breakpoint(Breakpoint { operation, object, nth, from, on: vec![host] })
+        Trigger::Breakpoint(Breakpoint {
+            operation,
+            object,
+            filter: CallFilter::default(),
+            nth,
+            from,
+            on: vec![host],
+        })
     };
     recent.into_iter().map(breakpoint).collect()
 }

@@ -218,6 +218,15 @@ fn simpler(scenario: &DrillSpec, verbs: &[&'static Verb]) -> Vec<Edit<DrillSpec>
     if scenario.is_stack() {
         edits.clear();
     }
+    if scenario.shared_until.is_some() {
+        // A call that is counted from the start is still met after an edit to the program has moved it.
+        edits.push(Box::new(|scenario| {
+            scenario.shared_until = None;
+            for step in &mut scenario.steps {
+                Breakpoint::edit(step, |it| it.from = it.from.map(|_| Duration::ZERO));
+            }
+        }));
+    }
     for (ix, step) in scenario.steps.iter().enumerate() {
         edits.push(Box::new(move |scenario| scenario.steps[ix].lasts = None));
         edits.push(Box::new(move |scenario| {

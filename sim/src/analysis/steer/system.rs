@@ -19,8 +19,8 @@ pub(crate) fn reached(scenario: &DrillSpec, record: &Record) -> Reached {
     let beliefs = record.beliefs.iter().flatten().flat_map(|(subject, changes)| {
         changes.iter().map(move |(_, belief)| general(&format!("{subject} {belief}"), scenario))
     });
-    let sites =
-        record.calls.iter().map(|call| format!("{} {} by {}", call.operation.name(), shape(call), call.site));
+    let outputs = record.calls.iter().filter(|call| call.operation.is_output());
+    let sites = outputs.map(|call| format!("{} {} by {}", call.operation.name(), shape(call), call.site));
     let assertions = record.basis.properties.reached().map(|name| format!("the assertion {name}"));
     let acted: Vec<Firing> = record.firings.iter().filter(|firing| firing.acted).copied().collect();
     let effective = acted.iter().map(|firing| scenario.steps[firing.step.0].action.verb.name).collect();

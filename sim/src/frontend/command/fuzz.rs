@@ -231,7 +231,7 @@ struct Sample {
 
 /// A campaign proves nothing unless its drills repeat.
 fn repeats(backend: &dyn Backend, generator: &dyn Generator, plan: &Plan) -> Result<Sample, Halt> {
-    let Some(seed) = plan.shard.nth(plan.seeds, 0).filter(|_| backend.is_foreign()) else {
+    let Some(seed) = plan.seed_at(generator, 0).filter(|_| backend.is_foreign()) else {
         return Ok(Sample::default());
     };
     // Most of a budget is for the campaign itself.

@@ -143,6 +143,7 @@ impl From<&Scenario> for DrillSpec {
             purpose: None,
             secrets_of_nodes: crate::model::text::Secrets::default(),
             resumes: None,
+            shared_until: None,
             name: scenario.name.clone(),
             about: scenario.about.clone(),
             seed: scenario.seed,
@@ -219,6 +220,8 @@ fn convert_step<A: Clone, B>(step: &Step<A>, convert: fn(A) -> B) -> Step<B> {
 struct EncodedBreakpoint {
     operation: Operation,
     object: String,
+    #[serde(default)]
+    filter: crate::model::scenario::CallFilter,
     nth: u64,
     from: Option<Duration>,
     on: Vec<usize>,
@@ -227,8 +230,8 @@ struct EncodedBreakpoint {
 fn encode_trigger(trigger: Trigger) -> Pattern {
     match trigger {
         Trigger::Event(pattern) => pattern,
-        Trigger::Breakpoint(Breakpoint { operation, object, nth, from, on }) => {
-            let json = serde_json::to_string(&EncodedBreakpoint { operation, object, nth, from, on })
+        Trigger::Breakpoint(Breakpoint { operation, object, filter, nth, from, on }) => {
+            let json = serde_json::to_string(&EncodedBreakpoint { operation, object, filter, nth, from, on })
                 .expect("it has no maps");
             let event = if operation == Operation::Log { LOG } else { "call" };
             Pattern { event, about: Subject::Text(format!("{BREAKPOINT_MARK}{json}")), on: None }
@@ -239,11 +242,11 @@ fn encode_trigger(trigger: Trigger) -> Pattern {
 fn decode_trigger(pattern: Pattern) -> Trigger {
     if let Subject::Text(text) = &pattern.about
         && let Some(json) = text.strip_prefix(BREAKPOINT_MARK)
-        && let Ok(EncodedBreakpoint { operation, object, nth, from, on }) = serde_json::from_str(json)
+        && let Ok(EncodedBreakpoint { operation, object, filter, nth, from, on }) = serde_json::from_str(json)
     {
         // A host that the caller has set overrides those of the file.
         let on = pattern.on.map_or(on, |host| vec![host.0]);
-        return Trigger::Breakpoint(Breakpoint { operation, object, nth, from, on });
+        return Trigger::Breakpoint(Breakpoint { operation, object, filter, nth, from, on });
     }
 
     Trigger::Event(pattern)

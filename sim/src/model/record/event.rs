@@ -136,8 +136,10 @@ pub(crate) struct Call {
     pub(crate) at_us: u64,
     pub(crate) host: usize,
     pub(crate) operation: Operation,
-    /// Its path or port.
+    /// Its path or port, or the system call that came before two readings of the clock.
     pub(crate) object: String,
+    /// For a request or a reply: the host at the other end, and the kind of the request.
+    pub(crate) exchange: Option<(usize, crate::model::scenario::RequestKind)>,
     /// The code that made it.
     pub(crate) site: String,
 }

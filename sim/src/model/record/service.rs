@@ -42,4 +42,8 @@ pub(crate) struct UsualRequest {
     pub(crate) successes: u64,
     /// Whether it is an HTTP `GET`.
     pub(crate) is_read: bool,
+    /// When the first such `GET` succeeded.
+    pub(crate) first_read_us: u64,
+    /// Whether the testbed has repeated it, and has had no reply or a server error.
+    pub(crate) fails_repetition: bool,
 }

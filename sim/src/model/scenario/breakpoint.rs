@@ -12,15 +12,23 @@ use crate::model::text::say;
 
 const CALL: &str = "call";
 pub(crate) const LOG: &str = "log";
+const KIND: &str = "kind";
+const PLACE: &str = "place";
+const FOLLOWS: &str = "follows";
+const GAP_MIN: &str = "gap_min";
+const GAP_MAX: &str = "gap_max";
 
 /// `when = { … }` of a breakpoint.
 #[doc(hidden)]
 pub const BREAKPOINT: &[Key] = &[
     key(
         CALL,
-        Kind::choice(&["any", "write", "sync", "create", "rename", "remove", "truncate", "answer", "send"]),
+        Kind::choice(&[
+            "any", "write", "sync", "create", "rename", "remove", "truncate", "answer", "send", "request",
+            "reply", "clock",
+        ]),
         "Suspends a program right after a system call of this kind, or during a sync. `answer` is a send on \
-         a connection that the program accepted.",
+         a connection that the program accepted. For `request`, `reply` and `clock`, see [Breakpoints](stacks.md#breakpoints).",
     ),
     key(LOG, Kind::TEXT, "Instead of `call`: waits for a program to print a line that contains this text."),
     key(
@@ -28,7 +36,36 @@ pub const BREAKPOINT: &[Key] = &[
         Kind::TEXT,
         "Part of the file's path, with `*` as a wildcard. For a rename, the new path is matched.",
     ),
-    key("port", Kind::count(1, 65_535), "The port of the server, for `answer` and `send`."),
+    key(
+        "port",
+        Kind::count(1, 65_535),
+        "The port of the server, for `answer`, `send`, `request` and `reply`.",
+    ),
+    key(
+        KIND,
+        Kind::TEXT,
+        "For `request` and `reply`: the kind of the request, such as \"POST /orders/*/pay\".",
+    ),
+    key(
+        PLACE,
+        Kind::count(0, 65_535),
+        "Instead of `kind`, for a protocol that is not decoded: the number by which `fuzz` knows a place in a sequence of requests.",
+    ),
+    key(
+        FOLLOWS,
+        Kind::TEXT,
+        "For `clock`: the last system call that the thread has made, such as \"epoll_wait\".",
+    ),
+    key(
+        GAP_MIN,
+        Kind::DURATION,
+        "Counts a call only if the previous matching one on its host was at least this long ago.",
+    ),
+    key(
+        GAP_MAX,
+        Kind::DURATION,
+        "Counts a call only if the previous matching one on its host was at most this long ago.",
+    ),
     key(
         "nth",
         Kind::count(1, 1 << 40),
@@ -38,7 +75,7 @@ pub const BREAKPOINT: &[Key] = &[
     key("on", Kind::HOSTS, "Only on these hosts [default: all]."),
 ];
 
-/// What a program does. The calls are in the order of the words of `call`.
+/// What a program does.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[non_exhaustive]
 #[expect(missing_docs, reason = "the words of `call`")]
@@ -53,10 +90,14 @@ pub enum Operation {
     Answer,
     Send,
     Log,
+    Request,
+    Reply,
+    Clock,
 }
 
 impl Operation {
-    const CALLS: [Self; 9] = [
+    /// In the order of the words of `call`.
+    const CALLS: [Self; 12] = [
         Self::Any,
         Self::Write,
         Self::Sync,
@@ -66,21 +107,36 @@ impl Operation {
         Self::Truncate,
         Self::Answer,
         Self::Send,
+        Self::Request,
+        Self::Reply,
+        Self::Clock,
     ];
 
     pub(crate) fn name(self) -> &'static str {
-        BREAKPOINT[0].kind.words().get(self as usize).unwrap_or(&LOG)
+        let position = Self::CALLS.iter().position(|call| *call == self);
+        position.map_or(LOG, |position| BREAKPOINT[0].kind.words()[position])
     }
 
     pub(crate) const fn is_on_network(self) -> bool {
-        matches!(self, Self::Answer | Self::Send)
+        matches!(self, Self::Answer | Self::Send | Self::Request | Self::Reply)
+    }
+
+    /// Whether it is one end of an exchange between two hosts.
+    pub(crate) const fn is_of_exchange(self) -> bool {
+        matches!(self, Self::Request | Self::Reply)
+    }
+
+    /// Whether it is a system call that changes a file or sends data. `any` stands for these.
+    pub(crate) const fn is_output(self) -> bool {
+        !matches!(self, Self::Log | Self::Request | Self::Reply | Self::Clock)
     }
 
     /// The key that narrows it down.
     const fn key(self) -> &'static str {
         match self {
             Self::Log => LOG,
-            Self::Answer | Self::Send => "port",
+            Self::Answer | Self::Send | Self::Request | Self::Reply => "port",
+            Self::Clock => FOLLOWS,
             Self::Any
             | Self::Write
             | Self::Sync
@@ -92,8 +148,16 @@ impl Operation {
     }
 
     /// What a story says once a program has done it.
-    pub(crate) fn done(self, object: &str) -> String {
+    pub(crate) fn done(self, object: &str, request: Option<&RequestKind>) -> String {
+        let request = match request {
+            Some(RequestKind::Decoded(kind)) => format!("`{kind}`"),
+            Some(RequestKind::Place(_)) | None => "a request".to_owned(),
+        };
+
         match self {
+            Self::Request => format!("has sent {request} to port {object}, where it is not yet read"),
+            Self::Reply => format!("has written the reply to {request} on port {object}"),
+            Self::Clock => format!("is between two readings of the clock after {object}"),
             Self::Write => format!("has written to {object}"),
             Self::Sync => format!("is syncing {object}"),
             Self::Create => format!("has created {object}"),
@@ -104,6 +168,63 @@ impl Operation {
             Self::Send => format!("has sent to port {object}"),
             Self::Any | Self::Log => object.to_owned(),
         }
+    }
+}
+
+/// What tells the requests to one port apart.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum RequestKind {
+    /// The request without its literals.
+    Decoded(String),
+    /// In a protocol that is not decoded, a hash of the outlines of the request and of the one before it on its connection.
+    Place(u16),
+}
+
+/// Further conditions on the calls that a breakpoint counts.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct CallFilter {
+    pub(crate) request: Option<RequestKind>,
+    /// Bounds on the time since the previous matching call of the same host.
+    pub(crate) gap_min: Option<Duration>,
+    pub(crate) gap_max: Option<Duration>,
+}
+
+impl CallFilter {
+    /// `gap` is `None` for the first matching call.
+    pub(crate) fn admits_gap(&self, gap: Option<Duration>) -> bool {
+        let is_long_enough = self.gap_min.is_none_or(|least| gap.is_some_and(|gap| gap >= least));
+        let is_short_enough = self.gap_max.is_none_or(|most| gap.is_some_and(|gap| gap <= most));
+        is_long_enough && is_short_enough
+    }
+
+    fn read(fields: &Fields<'_>, operation: Operation, problems: &mut Problems) -> Self {
+        let fits = |key: &str| match key {
+            KIND => operation.is_of_exchange(),
+            PLACE => operation.is_of_exchange() && fields.entry(KIND).is_none(),
+            _ => operation != Operation::Log,
+        };
+        for entry in [KIND, PLACE, GAP_MIN, GAP_MAX]
+            .into_iter()
+            .filter(|key| !fits(key))
+            .filter_map(|key| fields.entry(key))
+        {
+            let other = if operation.is_of_exchange() { KIND } else { operation.name() };
+            problems
+                .add(entry.key_span, format!("`{}` does not go with `{other}`", entry.key), "one too many")
+                .help("remove it");
+        }
+
+        let kind = fields.text(KIND, problems).map(|kind| RequestKind::Decoded(kind.to_owned()));
+        let place = fields.count(PLACE, problems).and_then(|place| u16::try_from(place).ok());
+        let gap_min = fields.duration(GAP_MIN, problems);
+        let gap_max = fields.duration(GAP_MAX, problems);
+
+        if let Some(entry) = fields.entry(GAP_MAX).filter(|_| gap_max.is_some() && gap_max < gap_min) {
+            problems
+                .add(entry.node.span, "`gap_max` is less than `gap_min`", "no call can match")
+                .help("exchange them");
+        }
+        Self { request: kind.or(place.map(RequestKind::Place)), gap_min, gap_max }
     }
 }
 
@@ -142,8 +263,9 @@ impl Trigger {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Breakpoint {
     pub(crate) operation: Operation,
-    /// The `file`, `port` or `log`; empty for any.
+    /// The `file`, `port`, `follows` or `log`; empty for any.
     pub(crate) object: String,
+    pub(crate) filter: CallFilter,
     pub(crate) nth: u64,
     /// Without it, calls count once the step before has fired.
     pub(crate) from: Option<Duration>,
@@ -176,14 +298,14 @@ impl Breakpoint {
     /// Whether it is about such operations of this host.
     pub(crate) fn watches(&self, host: HostIx, operation: Operation) -> bool {
         let is_any = self.operation == Operation::Any
-            && operation != Operation::Log
+            && operation.is_output()
             && (self.object.is_empty() || !operation.is_on_network());
         (self.operation == operation || is_any) && (self.on.is_empty() || self.on.contains(&host.0))
     }
 
     /// Whether it is about this path, port or line.
     pub(crate) fn matches(&self, object: &str) -> bool {
-        if self.operation.is_on_network() {
+        if self.operation.is_on_network() || self.operation == Operation::Clock {
             return self.object.is_empty() || self.object == object;
         }
         let mut parts = self.object.trim_start_matches("./").split('*');
@@ -209,8 +331,10 @@ impl Breakpoint {
             None => Operation::Log,
         };
         let own = operation.key();
-        for other in
-            [LOG, "file", "port"].into_iter().filter(|key| *key != own).filter_map(|key| fields.entry(key))
+        for other in [LOG, "file", "port", FOLLOWS]
+            .into_iter()
+            .filter(|key| *key != own)
+            .filter_map(|key| fields.entry(key))
         {
             problems
                 .add(
@@ -238,6 +362,7 @@ impl Breakpoint {
         Some(Self {
             operation,
             object: object.unwrap_or_default(),
+            filter: CallFilter::read(&fields, operation, problems),
             nth: fields.count("nth", problems).unwrap_or(1),
             from,
             on: hosts.iter().map(|host| host.0).collect(),
@@ -245,7 +370,11 @@ impl Breakpoint {
     }
 
     pub(super) fn written<'n>(&self, name: impl Fn(HostIx) -> &'n str) -> Written {
-        let Self { operation, object, nth, from, on } = self;
+        let Self { operation, object, filter, nth, from, on } = self;
+        let request = filter.request.as_ref().map(|request| match request {
+            RequestKind::Decoded(kind) => (KIND, Written::text(kind)),
+            RequestKind::Place(place) => (PLACE, Written::number(u64::from(*place))),
+        });
         let object = match operation.is_on_network() {
             true => Written::Atom(object.clone()),
             false => Written::text(object),
@@ -257,6 +386,9 @@ impl Breakpoint {
         let keys = [
             (*operation != Operation::Log).then(|| (CALL, Written::text(operation.name()))),
             (!self.object.is_empty()).then_some((operation.key(), object)),
+            request,
+            filter.gap_min.map(|gap| (GAP_MIN, Written::duration(gap))),
+            filter.gap_max.map(|gap| (GAP_MAX, Written::duration(gap))),
             (*nth > 1).then(|| ("nth", Written::number(*nth))),
             from.map(|from| ("from", Written::duration(from))),
             (!self.on.is_empty()).then_some(("on", on)),
@@ -268,14 +400,22 @@ impl Breakpoint {
     pub(crate) fn say<'n>(&self, name: impl Fn(HostIx) -> &'n str) -> String {
         let value = |key: &str| match key {
             "what" if self.operation == Operation::Any => Some(CALL.to_owned()),
+            "what" if self.operation == Operation::Clock => Some("repeated clock reading".to_owned()),
             "what" => Some(self.operation.name().to_owned()),
+            KIND => self.filter.request.as_ref().map(|request| match request {
+                RequestKind::Decoded(kind) => format!("`{kind}`"),
+                RequestKind::Place(place) => format!("in place {place}"),
+            }),
+            GAP_MIN => self.filter.gap_min.map(say::time),
+            GAP_MAX => self.filter.gap_max.map(say::time),
             "nth" => (self.nth > 1).then(|| self.nth.to_string()),
             "on" => (!self.on.is_empty()).then(|| say::names(self.on.iter().map(|host| name(HostIx(*host))))),
             "from" => self.from.map(say::time),
             key => (key == self.operation.key() && !self.object.is_empty()).then(|| self.object.clone()),
         };
         say::phrase(
-            "{what}[ \"{log}\"][ number {nth}][ of {file}][ at port {port}][ on {on}][ from {from} on]",
+            "{what}[ \"{log}\"][ {kind}][ number {nth}][ of {file}][ at port {port}][ after {follows}]\
+             [ at least {gap_min} after the last][ at most {gap_max} after the last][ on {on}][ from {from} on]",
             value,
         )
     }

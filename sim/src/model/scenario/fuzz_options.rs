@@ -1,5 +1,7 @@
 //! The keys of `[fuzz]` that say which drills a campaign draws, and which failures it passes over.
 
+use std::time::Duration;
+
 use firedrill_world::HostIx;
 
 use super::demands::{FINDS, SEEDS, check_invariant};
@@ -36,6 +38,12 @@ const KEYS: &[Key] = &[
         "`false` disables the faults that are triggered by a program's system calls or rare log lines.",
     ),
     key(
+        "age",
+        Kind::DURATION,
+        "How long the load of programs runs to find rare file operations, such as a compaction. \"0s\" turns that off \
+         [default: 5 to 45 minutes, or less if that is expensive].",
+    ),
+    key(
         "require_judged",
         Kind::BOOL,
         "`true` makes a campaign INCOMPLETE if a cell of its table is not judged, or got no drill.",
@@ -57,6 +65,7 @@ pub struct FuzzOptions {
     /// The most faults of a drill.
     pub intensity: Option<u64>,
     pub(crate) aim: Option<bool>,
+    pub(crate) age: Option<Duration>,
     pub(crate) requires_judged: bool,
     pub(crate) known: Vec<KnownFailure>,
 }
@@ -89,6 +98,7 @@ impl FuzzOptions {
             targets: fields.entry("targets").and_then(|entry| names.named(entry, problems)),
             intensity: fields.count("intensity", problems),
             aim: fields.bool("aim", problems),
+            age: fields.duration("age", problems),
             requires_judged: fields.bool("require_judged", problems) == Some(true),
             known,
         }
@@ -107,6 +117,9 @@ impl FuzzOptions {
         }
         if let Some(aim) = self.aim {
             page.entry("aim", &Written::Atom(aim.to_string()));
+        }
+        if let Some(age) = self.age {
+            page.entry("age", &Written::duration(age));
         }
         if self.requires_judged {
             page.entry("require_judged", &Written::Atom(true.to_string()));

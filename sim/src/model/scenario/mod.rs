@@ -44,8 +44,9 @@ use std::path::Path;
 pub use action::Action;
 pub use args::{Args, Target, Value};
 pub use belief::{Belief, Sort};
+pub(crate) use breakpoint::CallFilter;
 #[doc(hidden)]
-pub use breakpoint::{BREAKPOINT, Operation};
+pub use breakpoint::{BREAKPOINT, Operation, RequestKind};
 pub use breakpoint::{Breakpoint, Trigger};
 pub(crate) use breakpoint::{LOG, earliest_with_breakpoints};
 pub use claim::{CLAIM, Claim, Wanted, claim};

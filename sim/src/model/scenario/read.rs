@@ -14,6 +14,7 @@ use super::model::Host;
 use super::net::{NET, net};
 use super::resumes::Resumes;
 use super::scope::Scope;
+use super::shared_boot::SHARED_UNTIL;
 use super::spec::DrillSpec;
 use super::stack::{self, Surroundings};
 use super::steps::{STEP, Steps, ids, steps_with};
@@ -150,8 +151,12 @@ pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) 
     let resumes =
         if words.capabilities.programs { Resumes::read(&top, &scope.stack, problems) } else { None };
 
+    let shared_until =
+        if words.capabilities.programs { top.duration(SHARED_UNTIL.name, problems) } else { None };
+
     Some(DrillSpec {
         resumes,
+        shared_until,
         net: net(&top, problems),
         clients: clients(&top, words.clients, problems),
         name: header.name,

@@ -3,7 +3,13 @@
 use std::time::Duration;
 
 use super::DrillSpec;
-use crate::model::file::{Value, values};
+use crate::model::file::{Key, Kind, Value, key, values};
+
+pub(super) const SHARED_UNTIL: Key = key(
+    "shared_until",
+    Kind::DURATION,
+    "Written by `fuzz`. All seeds give the same run up to this time, so the drills of an aged system continue from one snapshot.",
+);
 
 /// The key of `[config]` that says how long neighbouring seeds run alike.
 pub(crate) const SHARED_BOOT: &str = "shared_boot";
@@ -21,6 +27,9 @@ pub(crate) fn shared_boot(scenario: &DrillSpec) -> Option<Duration> {
 
 /// Up to when a drill of programs runs as another seed, and which that is.
 pub(crate) fn shared_luck(scenario: &DrillSpec, seed: u64) -> Option<(Duration, u64)> {
+    if let Some(until) = scenario.shared_until {
+        return Some((until.min(scenario.time_limit), 0));
+    }
     if scenario.has_setup() {
         return Some((Duration::ZERO, seed - seed % SEEDS_A_SETUP));
     }

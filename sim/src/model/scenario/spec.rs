@@ -56,6 +56,8 @@ pub struct DrillSpec {
     pub settle_within: Option<Duration>,
     /// `None` unless the file has `[resumes]`.
     pub(crate) resumes: Option<Resumes>,
+    /// Up to when all seeds give the same run.
+    pub(crate) shared_until: Option<Duration>,
     /// The invariant that a defect breaks which is known and not fixed yet.
     pub fails: Option<String>,
     /// Random drills like this one that belong to its test.
@@ -89,6 +91,8 @@ pub(crate) struct Purpose {
     pub(crate) adds_power_loss: bool,
     /// The steady calls of the survey that came from the struck service or went to it.
     pub(crate) calls: Vec<ServiceCall>,
+    /// The breakpoint of each strike, with the position of its point among those of the cell.
+    pub(crate) points: Vec<(Breakpoint, usize)>,
 }
 
 /// Two services, of which one sends requests to the other.

@@ -21,6 +21,7 @@ pub enum Cause {
     IdleFaults,
     KilledWriter,
     MissedTrigger,
+    LongSilence,
 }
 
 /// In which drills a rule excuses a missing check.
@@ -48,7 +49,7 @@ pub struct Rule {
 }
 
 /// Every excuse.
-pub const RULES: [Rule; 14] = [
+pub const RULES: [Rule; 15] = [
     Rule {
         cause: Cause::DiskError,
         name: "disk_error",
@@ -160,6 +161,14 @@ pub const RULES: [Rule; 14] = [
         excuses: "that seed, if another seed has what it lacks",
         excuses_exits: false,
         missing_checks: Scope::RandomDrills,
+    },
+    Rule {
+        cause: Cause::LongSilence,
+        name: "long_silence",
+        condition: "`isolate` lasts for ten minutes or more, in a drill with `[resumes]`",
+        excuses: "the exit of any service or client during that time, but not a crash",
+        excuses_exits: true,
+        missing_checks: Scope::Never,
     },
 ];
 

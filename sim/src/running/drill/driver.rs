@@ -16,7 +16,7 @@ use crate::model::file::{Report, Resolver};
 use crate::model::record::Record;
 use crate::model::scenario::stack::FaultVerb;
 use crate::model::scenario::{Dialect, DrillSpec, FuzzOptions};
-use crate::running::fuzz::{Recovery, Survey, TestPairs, drawn, possible_faults, spare};
+use crate::running::fuzz::{Recovery, Rota, Survey, TestPairs, drawn, possible_faults, spare};
 use crate::running::inspect::{Evidence, Look, Repair};
 use crate::running::stop::{SharedFlag, Stop};
 use crate::running::system::{Apart, System, Words};
@@ -148,18 +148,18 @@ pub trait Driver: Clone + Send + Sync + 'static {
 
     /// As [`Self::random`], with these options in place of those of `like`.
     fn random_with(&self, like: Option<&DrillSpec>, tuning: FuzzOptions) -> Random {
-        let play = |drill| self.judge(&drill, Options::TOLD, &Stop::default());
+        let play = |drill, options| self.judge(&drill, options, &Stop::default());
         let survey = like.and_then(|like| survey(self, like, &tuning, &play));
         random_drills(self, like, tuning, survey)
     }
 }
 
-/// Plays a file without faults, if its random drills can be aimed. `play` has to keep the story and the calls.
+/// Plays a file without faults, if its random drills can be aimed.
 pub(crate) fn survey<S: Driver>(
     system: &S,
     like: &DrillSpec,
     tuning: &FuzzOptions,
-    play: &dyn Fn(DrillSpec) -> Result<Record, Unplayed>,
+    play: &dyn Fn(DrillSpec, Options) -> Result<Record, Unplayed>,
 ) -> Option<Survey> {
     let words = S::dialect();
     if !words.capabilities.breakpoints || tuning.aim == Some(false) {
@@ -167,8 +167,21 @@ pub(crate) fn survey<S: Driver>(
     }
 
     // If it cannot be played, the first drill says why.
-    let record = play(Survey::drill(like, &system.spared(like), &words)).ok()?;
-    Some(Survey::of(like, &record))
+    let record = play(Survey::drill(like, &system.spared(like), &words), Options::TOLD).ok()?;
+    let mut survey = Survey::of(like, &record);
+    let trace = |drill| play(drill, Options { trace: true, ..Options::default() }).ok();
+
+    if let Some(repeated) = survey.repetition_drill(like, &words).and_then(trace) {
+        survey.drop_unrepeatable(&repeated);
+    }
+
+    // A run that has failed or ended early has no load to go on with.
+    let mut hosts = Rota { like, words: &words, tuning, survey: Some(&survey) }.ageing_hosts();
+    hosts.retain(|host| like.is_stack() || !system.spared(like).contains(host));
+    if !hosts.is_empty() && record.drill_end.is_some() {
+        survey.age(like, &hosts, tuning.age, record.cost.drill, &trace);
+    }
+    Some(survey)
 }
 
 /// As [`Driver::random_with`], for a caller that has the survey.

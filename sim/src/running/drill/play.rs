@@ -212,6 +212,7 @@ impl<'s, S: System> Playing<'s, S> {
     /// Goes on as the run of another scenario, which has been the same so far, and begins with the same `common` steps.
     pub(super) fn adopt(&mut self, scenario: &'s DrillSpec, common: usize, options: Options, stop: &'s Stop) {
         (self.scenario, self.seed.1) = (scenario, options.seed.unwrap_or(scenario.seed));
+        self.parts_at = shared_luck(scenario, self.seed.1).map(|(until, _)| Instant::ZERO.after(until));
         self.conductor.levers.adopt(scenario, common, limited::<S>(options, scenario), stop);
         self.conductor.adopt(Script::of(scenario, DISK), common, options.branch);
     }

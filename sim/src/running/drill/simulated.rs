@@ -51,6 +51,7 @@ mod requests;
 mod restarts;
 mod resumption;
 mod service_work;
+mod silence;
 mod stack;
 mod work;
 
@@ -123,6 +124,8 @@ pub(super) struct Simulated<'s, S: System> {
     exchanges: exchanges::Exchanges,
     lost_replies: lost_replies::LostReplies,
     resumption: resumption::Resumption,
+    /// The step whose [long silence](silence) is in effect.
+    silence: Option<StepIx>,
     calls: Calls,
     /// The calls so far, if they are kept.
     made: Vec<Call>,
@@ -162,7 +165,7 @@ impl<'s, S: System> Simulated<'s, S> {
         let configs = Arc::clone(&settings.configs);
         let names: Vec<String> = scenario.hosts.iter().map(|host| host.name.clone()).collect();
         let at_boot = AtBoot::default();
-        let calls = Calls::new(options.trace);
+        let calls = Calls::new(options.trace, scenario.secrets().clone());
         let (faults, watched) = (at_boot.clone(), calls.clone());
         let boot = move |boot: firedrill_world::Boot<'_, <S::Node as Machine>::Record>| {
             let config = &configs.lock().unwrap_or_else(PoisonError::into_inner)[boot.host.0];
@@ -251,6 +254,7 @@ impl<'s, S: System> Simulated<'s, S> {
             exchanges: exchanges::Exchanges::new(scenario.hosts.len()),
             lost_replies: lost_replies::LostReplies::default(),
             resumption: resumption::Resumption::default(),
+            silence: None,
             calls,
             made: Vec::new(),
             orchestrator: S::linux().map(|linux| linux.orchestrator(scenario)),
@@ -495,6 +499,7 @@ impl<'s, S: System> Simulated<'s, S> {
         self.calls.disarm(StepIx(0));
         self.requests.end_drill(&self.finished);
         (0..self.booted.len()).for_each(|host| self.note_unfinished_lines(HostIx(host)));
+        self.end_silence(None);
         self.begin_resumption();
         self.enter(Phase::Recovery);
         self.await_late_exits();

@@ -21,6 +21,11 @@ pub trait Snapshot {
     /// Whether a run would be the same up to that moment.
     fn fits(&self, scenario: &DrillSpec, options: Options) -> bool;
 
+    /// Holds such a run at a later moment. Returns whether it got there; if not, the snapshot is of no more use.
+    fn advance(&mut self, _scenario: &DrillSpec, _options: Options, _at: Duration, _stop: &Stop) -> bool {
+        false
+    }
+
     /// Plays such a run to its end. Gives what `tell` makes of it; nothing if it has no outcome.
     fn play(
         &mut self,
@@ -94,6 +99,19 @@ impl<S: System> Snapshot for Held<S> {
             && options.branch.is_none_or(|branch| branch.at >= Instant::ZERO.after(self.at))
     }
 
+    fn advance(&mut self, scenario: &DrillSpec, options: Options, at: Duration, stop: &Stop) -> bool {
+        assert!(at >= self.at, "a run cannot go back");
+        let Some(playing) = &mut self.playing else { return false };
+
+        let common = common_steps(self.scenario, scenario);
+        let (scenario, stop) = &*Box::leak(Box::new((extended(scenario, at), stop.clone())));
+        let options = Options { branch: None, ..options };
+        playing.adopt(scenario, common, options, stop);
+
+        (self.scenario, self.options, self.at) = (scenario, options, at);
+        playing.hold_at(Instant::ZERO.after(at))
+    }
+
     fn play(
         &mut self,
         scenario: &DrillSpec,
@@ -161,9 +179,11 @@ pub(crate) fn alike_until(one: &DrillSpec, other: &DrillSpec) -> Option<Duration
         )
     };
     let common = common_steps(one, other);
-    if setting(one) == setting(other) {
-        first_influence(one, common).min(first_influence(other, common))
-    } else {
-        None
+    if setting(one) != setting(other) {
+        return None;
     }
+
+    let alike = first_influence(one, common).min(first_influence(other, common))?;
+    let first_parting = one.shared_until.min(other.shared_until).unwrap_or_default();
+    Some(if one.shared_until == other.shared_until { alike } else { alike.min(first_parting) })
 }

@@ -5,33 +5,53 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use firedrill_world::HostIx;
-use serde::{Deserialize, Serialize};
 
+use super::gaps::Gap;
 use crate::model::record::Call;
-use crate::model::scenario::Operation;
+use crate::model::scenario::{Operation, RequestKind};
 
 /// A kind of call that one host makes repeatedly.
-#[derive(Debug, Clone, Serialize, Deserialize)]
+#[derive(Debug, Clone)]
 pub(super) struct Routine {
     pub(super) host: HostIx,
     pub(super) operation: Operation,
-    /// The port or the shape of the path.
+    /// The port, the shape of the path, or the system call before two readings of the clock.
     pub(super) object: String,
+    /// For a request or a reply, the host at the other end.
+    pub(super) peer: Option<HostIx>,
+    /// For those, the kind of the request. `None` stands for all kinds.
+    pub(super) request: Option<RequestKind>,
     pub(super) count: u64,
     /// The time from one burst of these calls to the next.
     pub(super) period: Duration,
     /// The calls in such a burst.
     pub(super) burst: u64,
-    /// For a request, the time until its answer.
+    /// For a send, the time until its answer.
     pub(super) latency: Duration,
+    pub(super) gaps: Vec<Gap>,
 }
 
 /// The routines of all hosts.
-#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default)]
 pub(super) struct Activity {
+    /// Those of system calls that change a file or send data.
     pub(super) routines: Vec<Routine>,
+    /// Those of requests and replies, once for each kind and once for all kinds together.
+    pub(super) exchanges: Vec<Routine>,
+    /// Those of repeated clock readings.
+    pub(super) readings: Vec<Routine>,
     /// The first and last request of the work, if that leaves much of the drill idle.
     pub(super) short_work: Option<RangeInclusive<Duration>>,
+}
+
+/// What the calls of a routine have in common.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Likeness<'a> {
+    host: usize,
+    operation: Operation,
+    object: &'a str,
+    peer: Option<usize>,
+    request: Option<&'a RequestKind>,
 }
 
 impl Activity {
@@ -59,10 +79,22 @@ impl Activity {
         let window_us = short_work_us
             .as_ref()
             .map_or(in_service_us, |work| *work.start()..=limit_us.min(work.end() + 100_000));
-        let mut moments: BTreeMap<_, Vec<u64>> = BTreeMap::new();
+        let mut moments: BTreeMap<Likeness<'_>, Vec<u64>> = BTreeMap::new();
         let mut answers: BTreeMap<&str, Vec<u64>> = BTreeMap::new();
         for call in calls.iter().filter(|call| window_us.contains(&call.at_us)) {
-            moments.entry((call.host, call.operation, call.object.as_str())).or_default().push(call.at_us);
+            let peer = call.exchange.as_ref().map(|(peer, _)| *peer);
+            let any_kind = Likeness {
+                host: call.host,
+                operation: call.operation,
+                object: &call.object,
+                peer,
+                request: None,
+            };
+            moments.entry(any_kind).or_default().push(call.at_us);
+
+            if let Some((_, kind)) = &call.exchange {
+                moments.entry(Likeness { request: Some(kind), ..any_kind }).or_default().push(call.at_us);
+            }
             if call.operation == Operation::Answer {
                 answers.entry(&call.object).or_default().push(call.at_us);
             }
@@ -72,33 +104,52 @@ impl Activity {
         let is_steady = |seen: &[u64]| seen.len() > 1 && seen.last() > Some(&(limit_us / 3 * 2));
         moments.retain(|_, seen| short_work_us.is_some() || is_steady(seen));
 
-        let mut routines = Vec::new();
-        for ((host, operation, object), seen) in moments {
-            let gaps: Vec<u64> = seen.windows(2).map(|pair| pair[1] - pair[0]).collect();
-            let period_us = typical(gaps.clone());
-            let bursts = gaps.iter().filter(|gap| **gap > period_us / 2).count() + 1;
-
-            let answered = answers.get(object).map_or(&[][..], Vec::as_slice);
-            let wait =
-                |sent: &u64| answered.get(answered.partition_point(|at| at < sent)).map(|at| at - sent);
-            routines.push(Routine {
-                host: HostIx(host),
-                operation,
-                object: object.to_owned(),
-                count: seen.len() as u64,
-                period: Duration::from_micros(period_us),
-                burst: seen.len().div_ceil(bursts) as u64,
-                latency: Duration::from_micros(typical(seen.iter().filter_map(wait).collect())),
-            });
-        }
-
         let short_work = short_work_us
             .map(|work| Duration::from_micros(*work.start())..=Duration::from_micros(*work.end()));
-        Self { routines, short_work }
+        let mut activity = Self { short_work, ..Self::default() };
+        for (likeness, seen) in moments {
+            let answered = answers.get(likeness.object).map_or(&[][..], Vec::as_slice);
+            let list = if likeness.operation.is_output() {
+                &mut activity.routines
+            } else if likeness.operation.is_of_exchange() {
+                &mut activity.exchanges
+            } else {
+                &mut activity.readings
+            };
+            list.push(Routine::new(likeness, &seen, answered));
+        }
+        activity
     }
 
     pub(super) fn of_hosts(&self, hosts: &[HostIx]) -> Vec<&Routine> {
         self.routines.iter().filter(|routine| hosts.contains(&routine.host)).collect()
+    }
+}
+
+impl Routine {
+    /// `seen` are the moments of its calls, and `answered` those of the answers on its port.
+    fn new(
+        Likeness { host, operation, object, peer, request }: Likeness<'_>,
+        seen: &[u64],
+        answered: &[u64],
+    ) -> Self {
+        let intervals: Vec<u64> = seen.windows(2).map(|pair| pair[1] - pair[0]).collect();
+        let period_us = typical(intervals.clone());
+        let bursts = intervals.iter().filter(|interval| **interval > period_us / 2).count() + 1;
+        let wait = |sent: &u64| answered.get(answered.partition_point(|at| at < sent)).map(|at| at - sent);
+
+        Self {
+            host: HostIx(host),
+            operation,
+            object: object.to_owned(),
+            peer: peer.map(HostIx),
+            request: request.cloned(),
+            count: seen.len() as u64,
+            period: Duration::from_micros(period_us),
+            burst: seen.len().div_ceil(bursts) as u64,
+            latency: Duration::from_micros(typical(seen.iter().filter_map(wait).collect())),
+            gaps: if operation.is_output() { Gap::all_in(&intervals) } else { Vec::new() },
+        }
     }
 }
 

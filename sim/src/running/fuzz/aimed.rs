@@ -14,8 +14,8 @@ use crate::model::file::Form;
 use crate::model::ordering::OrderByKey;
 use crate::model::scenario::stack::{Role, Stack};
 use crate::model::scenario::{
-    Action, Breakpoint, DrillSpec, FuzzOptions, Operation, SEEDS_A_BOOT, Start, Step, StepIx, Target,
-    Trigger, Value, Verb,
+    Action, Breakpoint, CallFilter, DrillSpec, FuzzOptions, Operation, SEEDS_A_BOOT, Start, Step, StepIx,
+    Target, Trigger, Value, Verb,
 };
 
 /// Fewest and most episodes.
@@ -108,6 +108,21 @@ impl<'a> Aim<'a> {
         (0..self.drill.hosts.len()).map(HostIx).filter(admits).collect()
     }
 
+    /// The client programs that may be suspended. One that lists its own `faults` gets no others.
+    pub(super) fn pausable_clients(&self) -> Vec<HostIx> {
+        let Some(stack) = self.stack else { return Vec::new() };
+
+        let mut hosts = Vec::new();
+        for client in stack.client_programs() {
+            let is_allowed = |host: &&HostIx| {
+                self.tuning.admits("pause", **host)
+                    && (client.table.get("faults").is_none() || stack.admits("pause", **host))
+            };
+            hosts.extend(client.hosts.iter().filter(is_allowed));
+        }
+        hosts
+    }
+
     pub(super) fn roles(&self, verb: &Verb) -> Vec<&'a Role> {
         let hosts = self.hosts(verb);
         let admits = |role: &&Role| {
@@ -138,7 +153,13 @@ impl<'a> Aim<'a> {
         let weight = |operation| match operation {
             Operation::Sync | Operation::Log => 3,
             Operation::Answer | Operation::Write | Operation::Rename | Operation::Create => 2,
-            Operation::Any | Operation::Remove | Operation::Truncate | Operation::Send => 1,
+            Operation::Any
+            | Operation::Remove
+            | Operation::Truncate
+            | Operation::Send
+            | Operation::Request
+            | Operation::Reply
+            | Operation::Clock => 1,
         };
         let mut operations: Vec<_> = points.iter().map(|it| (it.operation, weight(it.operation))).collect();
         operations.sort_unstable();
@@ -334,7 +355,14 @@ impl<'a> Aim<'a> {
 
 fn breakpoint(point: &Point, on: &[HostIx]) -> Breakpoint {
     let on = on.iter().map(|host| host.0).collect();
-    Breakpoint { operation: point.operation, object: point.object.clone(), nth: 1, from: None, on }
+    Breakpoint {
+        operation: point.operation,
+        object: point.object.clone(),
+        filter: CallFilter::default(),
+        nth: 1,
+        from: None,
+        on,
+    }
 }
 
 /// Puts episodes between the steps of a drill. A step without a moment stays behind the one before it.

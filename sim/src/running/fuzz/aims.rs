@@ -15,7 +15,7 @@ use super::timed::{Timed, acts_on_hosts, millis};
 use crate::model::ordering::OrderByKey;
 use crate::model::record::{Event, EventKind};
 use crate::model::scenario::{
-    Action, Breakpoint, DrillSpec, Operation, SYMBOLS, Start, Step, Target, Trigger, Value, Verb,
+    Action, Breakpoint, CallFilter, DrillSpec, Operation, SYMBOLS, Start, Step, Target, Trigger, Value, Verb,
 };
 
 /// The key that makes a `kill` silent.
@@ -170,7 +170,17 @@ impl Aims {
         let on = victims.iter().filter(|_| victims.contains(&host)).map(|host| host.0).collect();
         let nth = draw.between((1, (seen.len() as u64 / 4).min(4)));
         let from_ms = draw.one_of(&[seen_ms / 2, seen_ms - seen_ms / 10, at_ms]);
-        Some((Breakpoint { operation: Operation::Log, object: text.clone(), nth, from: None, on }, from_ms))
+        Some((
+            Breakpoint {
+                operation: Operation::Log,
+                object: text.clone(),
+                filter: CallFilter::default(),
+                nth,
+                from: None,
+                on,
+            },
+            from_ms,
+        ))
     }
 
     /// Separates a role or a minority from the other servers, so that both sides still have clients.

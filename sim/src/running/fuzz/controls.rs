@@ -117,7 +117,7 @@ impl<'a> Rota<'a> {
         reached.split_off(1)
     }
 
-    fn holds_data(self, group: &Group<'_>, groups: &[Group<'_>]) -> bool {
+    pub(super) fn holds_data(self, group: &Group<'_>, groups: &[Group<'_>]) -> bool {
         if !group.is_service() || self.is_disposable(group) {
             return false;
         }
@@ -165,6 +165,7 @@ impl<'a> Rota<'a> {
             time_limit: limit,
             fails: None,
             resumes: None,
+            shared_until: None,
             expects: Vec::new(),
             ..self.like.clone()
         };

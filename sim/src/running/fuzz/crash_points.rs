@@ -11,7 +11,8 @@ use super::draw::at;
 use crate::model::file::Table;
 use crate::model::record::Call;
 use crate::model::scenario::{
-    Action, Breakpoint, Dialect, DrillSpec, FuzzOptions, Start, Step, StepIx, Target, Trigger, Value,
+    Action, Breakpoint, CallFilter, Dialect, DrillSpec, FuzzOptions, Start, Step, StepIx, Target, Trigger,
+    Value,
 };
 
 /// How long a node stays down.
@@ -49,6 +50,7 @@ impl CrashPoints {
             tuning.admits("kill", host)
                 && stack.as_ref().map_or(!spared.contains(&host), |stack| stack.admits("kill", host))
         };
+        calls.retain(|call| call.operation.is_output());
         calls.retain(|call| admits(HostIx(call.host)) && call.at_us < micros(drill.end_of_breakpoints()));
         Self { drill, calls }
     }
@@ -68,6 +70,7 @@ impl CrashPoints {
         let mut point = Breakpoint {
             operation,
             object: call.object.clone(),
+            filter: CallFilter::default(),
             nth: 1,
             from: Some(from),
             on: vec![call.host],

@@ -50,6 +50,7 @@ pub(crate) fn drawn(
     (scenario.seed, scenario.steps, scenario.expects) = (seed, Vec::new(), Vec::new());
     (scenario.fails, scenario.campaign) = (None, None);
     scenario.purpose = None;
+    scenario.shared_until = None;
 
     let limit_ms = match like {
         Some(like) => u64::try_from(like.time_limit.as_millis()).unwrap_or(u64::MAX),
@@ -129,6 +130,7 @@ fn blank(hosts: Vec<Host>) -> DrillSpec {
         off: std::collections::BTreeMap::new(),
         settle_within: None,
         resumes: None,
+        shared_until: None,
         fails: None,
         campaign: None,
         fuzz: FuzzOptions::default(),

@@ -1,6 +1,7 @@
 //! Fuzzing: drills drawn from seeds, and campaigns of many of them.
 
 mod activity;
+mod ageing;
 mod aimed;
 mod aims;
 mod confine;
@@ -8,10 +9,13 @@ mod controls;
 mod crash_points;
 mod draw;
 mod drill;
+mod gaps;
+mod points;
 mod possible;
 mod programs;
 mod recovery;
 mod rota;
+mod schedule;
 mod settings;
 mod situations;
 mod spare;
@@ -23,6 +27,7 @@ mod test_strikes;
 mod timed;
 mod timing;
 
+pub(crate) use self::ageing::Age;
 pub(crate) use self::aims::Aims;
 pub(crate) use self::confine::confine;
 pub(crate) use self::controls::{Control, Extent, Harm};
@@ -32,8 +37,9 @@ pub(crate) use self::draw::{GOES_DOWN, may_end_below_quorum};
 pub use self::drill::draw_drill;
 pub(crate) use self::drill::drawn;
 pub(crate) use self::possible::possible_faults;
+pub(crate) use self::programs::SeedOrder;
 pub(crate) use self::recovery::Recovery;
-pub(crate) use self::rota::{Pair, Rota, round_length};
+pub(crate) use self::rota::{Pair, Rota};
 pub(crate) use self::settings::clients;
 pub(crate) use self::situations::{POWER_LOSS, describe_situation};
 pub(crate) use self::spare::spare;

@@ -4,18 +4,21 @@ use std::time::Duration;
 
 use firedrill_world::Seed;
 
+use super::ageing::{AFTER_RARE_CALL, RareMoment};
 use super::aimed::{self, Aim, Episode};
 use super::draw::{Draw, calm_ms, in_order};
-use super::rota::{Pair, Rota, round_length, turn};
+use super::rota::{Pair, Rota};
+use super::schedule::{Priority, Schedule};
 use super::settings::HostSettings;
 use super::situations::Course;
 use super::stack;
+use super::strikes::Strikes;
 use super::survey::Survey;
 use super::timed::millis;
 use crate::model::file::{Table, values};
-use crate::model::ordering::OrderByKey;
+
 use crate::model::scenario::{
-    Dialect, DrillSpec, FuzzOptions, SEEDS_A_BOOT, SHARED_BOOT, Start, shared_boot,
+    Dialect, DrillSpec, FuzzOptions, Purpose, SEEDS_A_BOOT, SEEDS_A_SETUP, SHARED_BOOT, Start, shared_boot,
 };
 
 /// How often the situation in a mixed drill strikes at most.
@@ -28,14 +31,22 @@ pub(super) fn add_steps(
     tuning: &FuzzOptions,
     survey: Option<&Survey>,
 ) {
-    let mut pairs = Rota { like: drill, words, tuning, survey }.pairs();
-    pairs.retain(|pair| pair.obstacle.is_none());
-    // Neighbours in this list get turns that are far apart, so services alternate.
-    pairs.order_by_key(|pair| pair.hosts[0]);
+    let (pairs, schedule) = Rota { like: drill, words, tuning, survey }.schedule();
+    let turn = schedule.turn(drill.seed);
+    let in_turn = turn.map(|turn| &pairs[turn.pair]);
+    let number = turn.map_or(0, |turn| turn.number);
 
-    let length = round_length(&pairs);
-    let round = drill.seed / length;
-    let in_turn = turn(drill.seed, pairs.len(), length).map(|index| &pairs[index]);
+    if let Some((pair, survey)) = in_turn.zip(survey)
+        && let Some((position, moment)) = rare_moment(pair, survey, number)
+    {
+        let draw = Draw { rng: Seed::from_u64(drill.seed).rng(), words };
+        let mut aim = Aim::new(&draw, drill, drill.stack.as_ref(), (survey, tuning), Duration::ZERO);
+        let strikes = aim.strike_when_aged(pair, moment, position);
+
+        drill.shared_until = Some(Duration::from_millis(millis(moment.at)));
+        drill.time_limit = Duration::from_secs(moment.at.as_secs()) + AFTER_RARE_CALL;
+        return add_strikes(drill, pair, strikes);
+    }
 
     let strikes_boot = match in_turn {
         Some(pair) => pair.situation.course == Course::FirstStart,
@@ -51,19 +62,68 @@ pub(super) fn add_steps(
     let nothing_seen = Survey::default();
     let mut aim =
         Aim::new(&draw, drill, drill.stack.as_ref(), (survey.unwrap_or(&nothing_seen), tuning), calm);
-    let mut time_limit = drill.time_limit;
-    let episodes = if let Some(pair) = in_turn {
-        let most = tuning.intensity.and_then(|most| u32::try_from(most).ok()).unwrap_or(u32::MAX);
-        let slots = aim.slots(pair.situation.strikes.min(most), pair.situation.length, drill.may_run_longer);
-        time_limit = slots.iter().map(|slot| slot.until).fold(time_limit, Duration::max);
-        aim.strikes(pair, &slots, round)
-    } else {
-        mixed(&mut aim, &pairs, survey.is_some())
+    let Some(pair) = in_turn else {
+        let episodes = mixed(&mut aim, &pairs, survey.is_some());
+        drill.steps = aimed::merge(std::mem::take(&mut drill.steps), episodes);
+        return;
     };
 
-    drill.time_limit = time_limit;
+    let marks = aim.marks(pair, pair.pace.strikes, number);
+    let slots = aim.slots(pair.situation, &marks, drill.may_run_longer);
+    let strikes = aim.strikes(pair, &slots, number);
+
+    drill.time_limit = slots.iter().map(|slot| slot.until).fold(drill.time_limit, Duration::max);
+    add_strikes(drill, pair, strikes);
+}
+
+fn add_strikes(drill: &mut DrillSpec, pair: &Pair, Strikes { episodes, points }: Strikes) {
     drill.steps = aimed::merge(std::mem::take(&mut drill.steps), episodes);
-    drill.purpose = in_turn.map(Pair::purpose);
+    drill.purpose = Some(Purpose { points, ..pair.purpose() });
+}
+
+/// For an aged pair, the position of the point that its drill of this number strikes, and the moment.
+fn rare_moment<'a>(pair: &Pair, survey: &'a Survey, number: u64) -> Option<(usize, &'a RareMoment)> {
+    if pair.situation.course != Course::Aged {
+        return None;
+    }
+    let index_in = |number: u64, length: usize| {
+        usize::try_from(number % length as u64).expect("it is less than a length")
+    };
+
+    let points = survey.rare_points_of(&pair.hosts);
+    let position = index_in(number, points.len());
+    let moments = &points[position].moments;
+    Some((position, &moments[index_in(number / points.len() as u64, moments.len())]))
+}
+
+/// The order in which a campaign plays the seeds of a round.
+pub(crate) struct SeedOrder {
+    pairs: Vec<Pair>,
+    schedule: Schedule,
+    survey: Survey,
+}
+
+impl SeedOrder {
+    pub(crate) fn new(rota: Rota<'_>) -> Self {
+        let (pairs, schedule) = rota.schedule();
+        Self { pairs, schedule, survey: rota.survey.cloned().unwrap_or_default() }
+    }
+
+    pub(crate) const fn round_length(&self) -> u64 {
+        self.schedule.length()
+    }
+
+    pub(crate) fn priority(&self, seed: u64) -> Priority {
+        let setup = seed / SEEDS_A_SETUP;
+        let Some(turn) = self.schedule.turn(seed) else {
+            return Priority { setup, rank: self.schedule.mixed_rank(seed), age: Duration::ZERO };
+        };
+
+        let pair = &self.pairs[turn.pair];
+        let age =
+            rare_moment(pair, &self.survey, turn.number).map_or(Duration::ZERO, |(_, moment)| moment.at);
+        Priority { setup, rank: pair.situation.rank(), age }
+    }
 }
 
 /// The file's commands, which are part of the work. Also adds faults, unless those are to be aimed.
@@ -105,9 +165,13 @@ fn mixed(aim: &mut Aim<'_>, pairs: &[Pair], is_aimed: bool) -> Vec<Episode> {
         .map(|pair| (pair, aimed::weight(pair.verb)))
         .collect();
     if let Some(pair) = aim.draw.weighted(&candidates) {
-        let slots = aim.slots(pair.situation.strikes.min(MIXED_STRIKES_MAX), pair.situation.length, false);
-        let round = aim.draw.between((0, pair.hosts.len() as u64 - 1));
-        episodes.extend(aim.strikes(pair, &slots, round));
+        let number = aim.draw.between((0, u32::MAX.into()));
+        let mut marks = aim.marks(pair, pair.situation.strikes.min(MIXED_STRIKES_MAX), number);
+        // No cell counts these points, so any replica or role may get the fault.
+        marks.iter_mut().for_each(|mark| mark.is_repeated = true);
+
+        let slots = aim.slots(pair.situation, &marks, false);
+        episodes.extend(aim.strikes(pair, &slots, number).episodes);
     }
     episodes
 }

@@ -1,25 +1,19 @@
-//! Which seed tries which [situation](super::situations) on which service.
-//!
-//! Invariant: any run of consecutive seeds as long as one round tries every pair exactly once. The other seeds of a round get mixed
-//! drills. The length of a round is prime, so a shard, which takes every nth seed, goes through the table too.
+//! Which [situations](super::situations) concern which service. The [schedule](super::schedule) gives those pairs their seeds.
 
 use std::time::Duration;
 
 use firedrill_world::HostIx;
 
+use super::points::Work;
+use super::schedule::Schedule;
 use super::settings::{HostSettings, clients};
-use super::situations::{Condition, Course, Replicas, SITUATIONS, Situation};
+use super::situations::{Concern, Condition, Course, Replicas, SITUATIONS, Situation};
 use super::survey::{Phase, Survey};
-use super::timing::EXTENSION_MAX;
+use super::timing::{EXTENSION_MAX, Pace};
 use crate::model::file::Value;
+use crate::model::ordering::OrderByKey;
 use crate::model::scenario::stack::{Section, Service};
 use crate::model::scenario::{Dialect, DrillSpec, FuzzOptions, Operation, Purpose, ServiceCall, Verb};
-
-/// Without a dependency, a server is under test, and its bugs often need several kinds of fault. Mixed drills then fill a round up to
-/// this length, or to about half of it.
-const ROUND_FILLED_TO: usize = 37;
-/// Any round has at least one mixed drill for this many pairs.
-const PAIRS_PER_MIXED_DRILL: usize = 4;
 
 /// A service and a situation that concerns it.
 pub(crate) struct Pair {
@@ -35,6 +29,9 @@ pub(crate) struct Pair {
     pub(crate) spared_sharer: Option<String>,
     /// The steady calls of the survey that came from the service or went to it.
     pub(super) calls: Vec<ServiceCall>,
+    /// How many points it goes through. 0 if its faults are not aimed at single points.
+    pub(crate) points: usize,
+    pub(super) pace: Pace,
     /// Why no drill tries it, if none does.
     pub(crate) obstacle: Option<&'static str>,
 }
@@ -52,6 +49,7 @@ impl Pair {
             loses_members: self.situation.course.loses_members(),
             adds_power_loss: self.situation.course.adds_power_loss(),
             calls: self.calls.clone(),
+            points: Vec::new(),
         }
     }
 }
@@ -80,6 +78,43 @@ impl<'a> Rota<'a> {
         SITUATIONS
             .iter()
             .flat_map(|situation| groups.iter().filter_map(move |group| self.pair(situation, group)))
+            .collect()
+    }
+
+    /// The pairs that get drills, and the seeds of those.
+    pub(crate) fn schedule(self) -> (Vec<Pair>, Schedule) {
+        let mut pairs = self.pairs();
+        pairs.retain(|pair| pair.obstacle.is_none());
+        // Neighbours in this list get turns that are far apart, so services alternate.
+        pairs.order_by_key(|pair| pair.hosts[0]);
+
+        let schedule = Schedule::new(&pairs);
+        (pairs, schedule)
+    }
+
+    /// The hosts whose rare file operations are worth a long run: those under test that have data, and may crash.
+    pub(crate) fn ageing_hosts(self) -> Vec<HostIx> {
+        let has_steady_load = self.survey.is_some_and(|survey| survey.activity.short_work.is_none());
+        let has_time =
+            self.tuning.age.map_or(self.like.may_run_longer && has_steady_load, |age| !age.is_zero());
+
+        let groups = self.groups();
+        let has_data =
+            |group: &&Group<'_>| self.holds(Condition::WritesData, group) || self.holds_data(group, &groups);
+        let is_asked_for = self.tuning.age.is_some();
+        let tested = groups.iter().filter(|group| has_time && self.holds(Condition::Tested, group));
+
+        let may_go_down = |host: &HostIx| {
+            let is_allowed = |verb| {
+                self.tuning.admits(verb, *host)
+                    && self.like.stack.as_ref().is_none_or(|stack| stack.admits(verb, *host))
+            };
+            is_allowed("kill") || is_allowed("crash")
+        };
+        tested
+            .filter(|group| is_asked_for || has_data(group))
+            .flat_map(|group| group.hosts.clone())
+            .filter(may_go_down)
             .collect()
     }
 
@@ -145,6 +180,12 @@ impl<'a> Rota<'a> {
             return None;
         }
 
+        let is_of_dependency = self.holds(Condition::Dependency, group);
+        let points_of = |hosts: &[HostIx]| self.count_points(situation.concern, hosts, is_of_dependency);
+        if situation.concern.needs_points() && points_of(&group.hosts) == 0 {
+            return None;
+        }
+
         let mut verbs = situation.verbs.iter().filter_map(|name| self.words.verb(name));
         let allowed = verbs.clone().find(|verb| !self.targets(situation, verb, group).is_empty());
         let verb = allowed.or_else(|| verbs.next())?;
@@ -170,12 +211,18 @@ impl<'a> Rota<'a> {
                 Some("add `may_lose` to the service")
             }
             _ if hosts.is_empty() => Some("`faults` or `targets` rules it out"),
+            _ if situation.concern.needs_points() && points_of(&hosts) == 0 => Some("`targets` rules it out"),
+            _ if situation.course == Course::Silence && !self.like.may_run_longer => {
+                Some("it needs a file without `time_limit`")
+            }
             _ if situation.course == Course::WithoutLoad && !self.may_suspend_clients() => {
                 Some("`faults` or `targets` does not allow pausing the clients")
             }
             _ => None,
         };
-        let is_of_dependency = self.holds(Condition::Dependency, group);
+        let points = points_of(&hosts);
+        let pace = self.pace(situation, &hosts, points);
+
         let mut volume_sharers = if situation.replicas == Replicas::Machine {
             self.volume_sharers(group).to_vec()
         } else {
@@ -201,8 +248,36 @@ impl<'a> Rota<'a> {
                 .filter(|_| !self.is_disposable(group))
                 .map(|host| self.like.name_of(host).to_owned()),
             calls: self.steady_calls(group.name),
+            points,
+            pace,
             obstacle,
         })
+    }
+
+    fn count_points(self, concern: Concern, hosts: &[HostIx], is_dependency: bool) -> usize {
+        let Some(survey) = self.survey.filter(|_| !hosts.is_empty()) else { return 0 };
+        if concern == Concern::RareCalls {
+            return survey.rare_points_of(hosts).len();
+        }
+
+        Work { survey, stack: self.like.stack.as_ref(), hosts, is_dependency }.points(concern).len()
+    }
+
+    fn pace(self, situation: &Situation, hosts: &[HostIx], points: usize) -> Pace {
+        // A few requests, or a drill of a fixed length, leave no room for more strikes than usual.
+        let has_short_work = self.survey.is_some_and(|survey| survey.activity_of(hosts).short_work.is_some());
+        let most = if has_short_work || !self.like.may_run_longer {
+            situation.strikes
+        } else {
+            situation.strikes.max(situation.strikes_max)
+        };
+        let most = self
+            .tuning
+            .intensity
+            .and_then(|intensity| u32::try_from(intensity).ok())
+            .map_or(most, |intensity| intensity.min(most));
+
+        Pace::new(situation, points, most)
     }
 
     fn steady_calls(self, service: &str) -> Vec<ServiceCall> {
@@ -299,48 +374,5 @@ impl<'a> Rota<'a> {
             };
             client.hosts.iter().all(is_allowed)
         })
-    }
-}
-
-/// How many consecutive seeds try each of these pairs that the file allows.
-pub(crate) fn round_length(pairs: &[Pair]) -> u64 {
-    let mut allowed = pairs.iter().filter(|pair| pair.obstacle.is_none());
-    length_for(allowed.clone().count(), allowed.any(|pair| pair.is_of_dependency))
-}
-
-fn length_for(pairs: usize, has_dependency: bool) -> u64 {
-    let filled = if has_dependency { 0 } else { ROUND_FILLED_TO.min(pairs * 2) };
-    prime_from(filled.max(pairs + pairs.div_ceil(PAIRS_PER_MIXED_DRILL)))
-}
-
-pub(super) fn prime_from(least: usize) -> u64 {
-    let is_prime = |number: &u64| (2..=number.isqrt()).all(|divisor| !number.is_multiple_of(divisor));
-    (least.max(2) as u64..).find(is_prime).expect("there is always a larger prime")
-}
-
-/// The index of the pair that a seed tries, or `None` for a mixed drill.
-pub(super) fn turn(seed: u64, pairs: usize, length: u64) -> Option<usize> {
-    // A stride near the golden section keeps similar rows apart, so that even a few seeds see several kinds of fault.
-    let stride = (length * 382).div_ceil(1_000);
-    usize::try_from(seed % length * stride % length).ok().filter(|index| *index < pairs)
-}
-
-#[cfg(test)]
-mod tests {
-    use proptest::prelude::*;
-
-    use super::{length_for, turn};
-
-    proptest! {
-        #[test]
-        fn a_round_tries_each_pair_once_from_any_seed_and_in_any_shard(pairs in 0..200_usize, first in 0..u64::MAX / 2, shards in 1..20_u64, has_dependency: bool) {
-            let length = length_for(pairs, has_dependency);
-            prop_assume!(shards % length != 0);
-
-            let mut tried: Vec<usize> = (0..length).filter_map(|place| turn(first + place * shards, pairs, length)).collect();
-            tried.sort_unstable();
-            prop_assert_eq!(tried, Vec::from_iter(0..pairs));
-            prop_assert!((length - pairs as u64) * 5 >= length, "a fifth of the drills are mixed");
-        }
     }
 }

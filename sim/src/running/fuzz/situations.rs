@@ -20,7 +20,12 @@ pub(super) struct Situation {
     pub(super) values: fn(Action, &mut Draw<'_>) -> Action,
     /// The situation concerns a service that meets all of these.
     pub(super) conditions: &'static [Condition],
+    /// The points that it goes through.
+    pub(super) concern: Concern,
+    /// How often a drill strikes. With more points than that, it strikes up to `strikes_max` times, and a round has up to `turns_max` drills.
     pub(super) strikes: u32,
+    pub(super) strikes_max: u32,
+    pub(super) turns_max: u64,
     pub(super) length: Length,
     pub(super) replicas: Replicas,
     pub(super) course: Course,
@@ -39,6 +44,34 @@ pub(super) enum TestFault {
     CutOutbound,
     Latency,
     Reordering,
+}
+
+/// Which [points](super::points) of a service a situation goes through.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Concern {
+    /// Its faults last through many steps of the work, so they begin at random points.
+    Nothing,
+    /// Each kind of request that the service gets.
+    Requests,
+    /// Each kind of reply that it writes.
+    Replies,
+    /// Its file operations, the requests that it sends, its replies, and the gaps between its calls.
+    Steps,
+    /// Each of those gaps, and one moment in a request.
+    Gaps,
+    /// The main gap, and that moment.
+    Outline,
+    /// Each place at which it reads the clock twice without a system call.
+    Readings,
+    /// Each file operation that only [an aged system](super::ageing) does.
+    RareCalls,
+}
+
+impl Concern {
+    /// Whether the situation concerns only services that have such points.
+    pub(super) const fn needs_points(self) -> bool {
+        matches!(self, Self::Readings | Self::RareCalls)
+    }
 }
 
 /// What the file or the survey has to say about a service.
@@ -76,6 +109,8 @@ pub(super) enum Length {
     Sustained,
     /// Longer than leases and timeouts usually are. The drill is extended for it, unless the file has a `time_limit`.
     Long,
+    /// Longer than the heartbeats and retries of client libraries.
+    Minutes,
 }
 
 /// Which replicas of a service are struck.
@@ -112,6 +147,10 @@ pub(super) enum Course {
     AgainInHandshake,
     /// While the clients are suspended.
     WithoutLoad,
+    /// While it works. The clients are suspended for most of the fault.
+    Silence,
+    /// At a rare call, after the system has run without faults until then.
+    Aged,
     /// As many replicas as `may_lose` allows stay down, beginning with the one that answers most.
     LoseBusiest,
     /// The same, but that replica stays up.
@@ -130,11 +169,13 @@ impl Course {
 
     /// Whether commands and other faults may come in the same drill.
     pub(super) const fn mixes(self) -> bool {
-        !self.loses_members() && !matches!(self, Self::WithoutLoad | Self::FirstStart)
+        !self.loses_members()
+            && !matches!(self, Self::WithoutLoad | Self::FirstStart | Self::Silence | Self::Aged)
     }
 }
 
 pub(crate) const POWER_LOSS: &str = "power loss";
+const POWER_LOSS_WHEN_AGED: &str = "power loss when aged";
 
 const USUAL: Situation = Situation {
     name: "",
@@ -143,14 +184,32 @@ const USUAL: Situation = Situation {
     verbs: &[],
     values: |action, _| action,
     conditions: &[],
+    concern: Concern::Nothing,
     strikes: 4,
+    strikes_max: 0,
+    turns_max: 1,
     length: Length::Brief,
     replicas: Replicas::Varying,
     course: Course::AtWork,
     on_turmoil: None,
 };
-const OUTAGE: Situation = Situation { strikes: 5, course: Course::AgainInRecovery, ..USUAL };
+const OUTAGE: Situation = Situation {
+    concern: Concern::Steps,
+    strikes: 5,
+    strikes_max: 8,
+    course: Course::AgainInRecovery,
+    ..USUAL
+};
+const AGED: Situation = Situation {
+    conditions: &[Condition::Tested],
+    concern: Concern::RareCalls,
+    strikes: 1,
+    turns_max: 8,
+    course: Course::Aged,
+    ..USUAL
+};
 const RESET: Situation = Situation { verbs: &["reset"], strikes: 8, replicas: Replicas::All, ..USUAL };
+const LOST_MESSAGE: Situation = Situation { strikes_max: 24, turns_max: 2, ..RESET };
 const LASTING: Situation =
     Situation { strikes: 3, length: Length::Sustained, replicas: Replicas::All, ..USUAL };
 const DISK: Situation = Situation {
@@ -188,6 +247,19 @@ pub(super) const SITUATIONS: &[Situation] = &[
         ..OUTAGE
     },
     Situation {
+        name: "crash when aged",
+        about: "The program is killed in a rare file operation, such as a compaction.",
+        verbs: &["crash"],
+        turns_max: 4,
+        ..AGED
+    },
+    Situation {
+        name: POWER_LOSS_WHEN_AGED,
+        about: "The machine loses power in such an operation.",
+        verbs: &["kill"],
+        ..AGED
+    },
+    Situation {
         name: "interrupted first start",
         about: "The machine goes down during its first start, and again during the next.",
         on_turmoil: Some(TestFault::Crash),
@@ -201,8 +273,20 @@ pub(super) const SITUATIONS: &[Situation] = &[
         name: "long pause",
         about: "The program is suspended for longer than most leases and timeouts last.",
         verbs: &["pause"],
+        concern: Concern::Gaps,
         strikes: 2,
+        strikes_max: 3,
         length: Length::Long,
+        ..USUAL
+    },
+    Situation {
+        name: "brief stall",
+        about: "The program is suspended for about two seconds, between two readings of the clock.",
+        verbs: &["pause"],
+        conditions: &[Condition::Tested],
+        concern: Concern::Readings,
+        strikes_max: 8,
+        length: Length::Sustained,
         ..USUAL
     },
     Situation {
@@ -211,6 +295,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
         on_turmoil: Some(TestFault::Partition),
         verbs: &["isolate", "partition"],
         conditions: &[Condition::HasPeers, Condition::UsesNetwork],
+        concern: Concern::Outline,
         strikes: 2,
         length: Length::Long,
         ..USUAL
@@ -242,16 +327,18 @@ pub(super) const SITUATIONS: &[Situation] = &[
         about: "A connection fails before the service has received the request.",
         on_turmoil: Some(TestFault::CutInbound),
         conditions: &[Condition::IsCalled],
+        concern: Concern::Requests,
         course: Course::RequestInFlight,
-        ..RESET
+        ..LOST_MESSAGE
     },
     Situation {
         name: "lost reply",
         about: "The service carries out a request, and its caller never gets the reply.",
         on_turmoil: Some(TestFault::CutOutbound),
         conditions: &[Condition::Replies],
+        concern: Concern::Replies,
         course: Course::ReplyInFlight,
-        ..RESET
+        ..LOST_MESSAGE
     },
     Situation {
         name: "broken reconnect",
@@ -323,6 +410,18 @@ pub(super) const SITUATIONS: &[Situation] = &[
         strikes: 1,
         length: Length::Long,
         replicas: Replicas::All,
+        ..USUAL
+    },
+    Situation {
+        name: "long silence",
+        about: "The dependency answers nothing for about twenty minutes.",
+        tests_reconnection: true,
+        verbs: &["isolate"],
+        conditions: &[Condition::Dependency, Condition::HasPeers, Condition::IsCalled],
+        strikes: 1,
+        length: Length::Minutes,
+        replicas: Replicas::All,
+        course: Course::Silence,
         ..USUAL
     },
     Situation {
@@ -431,6 +530,39 @@ pub(super) const SITUATIONS: &[Situation] = &[
         ..DISK
     },
 ];
+
+/// The situations that have found the most bugs for their cost. The rest follow in the order of the table.
+const BY_YIELD: &[&str] = &[
+    "lost reply",
+    POWER_LOSS,
+    "crash",
+    POWER_LOSS_WHEN_AGED,
+    "long outage",
+    "long silence",
+    "deploy",
+    "broken reconnect",
+    "lost request",
+    "long pause",
+    "outage while idle",
+    "split message",
+    "clock back",
+    "failed sync",
+    "half-open connection",
+];
+
+impl Situation {
+    /// Situations with a lower rank come earlier in a round.
+    pub(super) fn rank(&self) -> u32 {
+        // Both kinds of aged drill continue from one snapshot, so they share a rank.
+        let own = if self.course == Course::Aged { POWER_LOSS_WHEN_AGED } else { self.name };
+        let names = BY_YIELD.iter().copied().chain(SITUATIONS.iter().map(|situation| situation.name));
+        (0..)
+            .zip(names)
+            .find(|(_, name)| *name == own)
+            .map(|(rank, _)| rank)
+            .expect("it is a row of the table")
+    }
+}
 
 /// One line on the situation of this name. `None` for a name that only another version has.
 pub(crate) fn describe_situation(name: &str) -> Option<&'static str> {

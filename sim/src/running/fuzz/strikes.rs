@@ -6,6 +6,7 @@ use std::time::Duration;
 use firedrill_world::HostIx;
 
 use super::activity::Routine;
+use super::ageing::RareMoment;
 use super::aimed::{Aim, Episode};
 use super::draw::{GOES_DOWN, at};
 use super::rota::Pair;
@@ -13,13 +14,18 @@ use super::situations::{Course, Replicas};
 use super::survey::Phase;
 use super::timing::Slot;
 use crate::model::ordering::OrderByKey;
-use crate::model::scenario::{Action, Breakpoint, Operation, Start, Step, StepIx, Target, Trigger, Value};
+use crate::model::scenario::{
+    Action, Breakpoint, CallFilter, Operation, Start, Step, StepIx, Target, Trigger, Value,
+};
 
 const MILLISECOND: Duration = Duration::from_millis(1);
 /// A supervisor restarts a program after a second, and a step that waits for its recovery has to be armed before that.
 const BEFORE_SUPERVISOR: Duration = Duration::from_millis(900);
 /// The number of messages in which a client usually authenticates and subscribes.
 const HANDSHAKE_MESSAGES: u64 = 4;
+/// During a long silence, clients work for a moment at these intervals. Pools notice a dead connection only when they use it.
+const CLIENTS_WORK_EVERY: Duration = Duration::from_secs(120);
+const CLIENTS_WORK: Duration = Duration::from_secs(3);
 
 /// The steps of one strike. Each counts from the one before it.
 #[derive(Default)]
@@ -45,14 +51,30 @@ impl Strike {
     }
 }
 
-impl Aim<'_> {
+/// The strikes of one drill.
+#[derive(Default)]
+pub(super) struct Strikes {
+    pub(super) episodes: Vec<Episode>,
+    /// As in [`Purpose`](crate::model::scenario::Purpose).
+    pub(super) points: Vec<(Breakpoint, usize)>,
+}
+
+impl Strikes {
+    fn add(&mut self, strike: Strike, position: Option<usize>) {
+        let breakpoint = strike.0.first().and_then(Breakpoint::of_step).cloned();
+        self.points.extend(breakpoint.zip(position));
+        self.episodes.extend(strike.into_episode());
+    }
+}
+
+impl<'a> Aim<'a> {
     /// One episode for each slot. `round` counts how often earlier seeds have had this pair.
-    pub(super) fn strikes(&mut self, pair: &Pair, slots: &[Slot], round: u64) -> Vec<Episode> {
+    pub(super) fn strikes(&mut self, pair: &Pair, slots: &[Slot<'a>], round: u64) -> Strikes {
         assert!(!pair.hosts.is_empty(), "the rota gives no turn to a pair without targets");
 
         self.activity = self.survey.activity_of(&pair.hosts);
 
-        let mut episodes = Vec::new();
+        let mut strikes = Strikes::default();
         for &slot in slots {
             let mut strike = Strike::default();
             match pair.situation.course {
@@ -60,16 +82,29 @@ impl Aim<'_> {
                     self.during_work(&mut strike, pair, slot, round)
                 }
                 Course::FirstStart => self.during_first_start(&mut strike, pair, slot),
-                Course::RequestInFlight | Course::AgainInHandshake => {
-                    self.lose_request(&mut strike, pair, slot)
-                }
-                Course::ReplyInFlight => self.lose_reply(&mut strike, pair, slot),
+                Course::RequestInFlight | Course::ReplyInFlight => self.lose_message(&mut strike, pair, slot),
+                Course::AgainInHandshake => self.break_reconnect(&mut strike, pair, slot),
                 Course::WithoutLoad => self.without_load(&mut strike, pair, slot),
+                Course::Silence => self.silence(&mut strike, pair, slot),
                 Course::LoseBusiest | Course::LoseOthers => self.lose_members(&mut strike, pair, slot),
+                Course::Aged => unreachable!("an aged drill has no slots"),
             }
-            episodes.extend(strike.into_episode());
+            strikes.add(strike, slot.mark.position);
         }
-        episodes
+        strikes
+    }
+
+    /// The only strike of an aged drill. `position` is that of its point.
+    pub(super) fn strike_when_aged(&mut self, pair: &Pair, moment: &RareMoment, position: usize) -> Strikes {
+        let start = Start::AfterEvent(Trigger::Breakpoint(moment.breakpoint.clone()), moment.delay);
+        let lasts = self.moment(MILLISECOND * 100, BEFORE_SUPERVISOR);
+
+        let mut strike = Strike::default();
+        self.fault(&mut strike, pair, start, Target::Hosts(vec![moment.host]), lasts);
+
+        let mut strikes = Strikes::default();
+        strikes.add(strike, Some(position));
+        strikes
     }
 
     /// Adds the fault of a pair, with the restart that it may need.
@@ -99,10 +134,10 @@ impl Aim<'_> {
         }
     }
 
-    fn during_work(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot, round: u64) {
+    fn during_work(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot<'a>, round: u64) {
         let course = pair.situation.course;
-        let start = self.at_work(&pair.hosts, slot);
-        let target = self.victim(pair, &start, slot, round);
+        let mut start = self.at_point(slot);
+        let target = self.victim(pair, &mut start, slot, round);
 
         let comes_again = comes_again(course, slot);
         let lasts = if comes_again { slot.lasts.min(BEFORE_SUPERVISOR) } else { slot.lasts };
@@ -126,7 +161,7 @@ impl Aim<'_> {
         }
     }
 
-    fn victim(&mut self, pair: &Pair, start: &Start<Trigger>, slot: Slot, round: u64) -> Target {
+    fn victim(&mut self, pair: &Pair, start: &mut Start<Trigger>, slot: Slot<'a>, round: u64) -> Target {
         let in_turn =
             |turn: u64| pair.hosts[usize::try_from(turn % pair.hosts.len() as u64).unwrap_or_default()];
         let host = match pair.situation.replicas {
@@ -154,6 +189,21 @@ impl Aim<'_> {
         let is_own_call = !watched.is_empty() && watched.iter().all(|host| pair.hosts.contains(host));
 
         let choice = self.draw.between((1, 6));
+        // A point counts as tried only if the replica that is at it gets the fault.
+        if is_own_call && !slot.mark.is_repeated && pair.situation.replicas != Replicas::RoleHolder {
+            return match start {
+                _ if choice == 1 => Target::Hosts(pair.hosts.clone()),
+                _ if watched.len() == 1 => Target::Hosts(watched),
+                _ if !needs_names => Target::THERE,
+                Start::AfterEvent(trigger, _) if self.is_at_point(host, slot) => {
+                    trigger.watch_only(host);
+                    Target::Hosts(vec![host])
+                }
+                Start::At(_) | Start::AfterStep(..) | Start::AfterEvent(..) => {
+                    Target::Hosts(pair.hosts.clone())
+                }
+            };
+        }
         let wants_role = matches!(choice, 2 | 3) || pair.situation.replicas == Replicas::RoleHolder;
         if wants_role && !roles.is_empty() && !needs_names {
             return Target::Symbol(self.draw.one_of(&roles).name.clone().into());
@@ -167,6 +217,16 @@ impl Aim<'_> {
         }
     }
 
+    /// Whether this replica came by the point of a slot in the survey.
+    fn is_at_point(&self, host: HostIx, slot: Slot<'a>) -> bool {
+        let Some(point) = slot.mark.point else { return false };
+        let is_alike = |other: &Routine| {
+            (other.host, other.operation, &other.object, &other.request)
+                == (host, point.routine.operation, &point.routine.object, &point.routine.request)
+        };
+        [&self.activity.routines, &self.activity.exchanges].into_iter().flatten().any(is_alike)
+    }
+
     fn during_recovery(&mut self, strike: &mut Strike, pair: &Pair, hosts: &[HostIx], lasts: Duration) {
         let (start, host) = match self.at_start(Phase::Recovery, hosts) {
             Some((breakpoint, host)) => (self.hit(breakpoint), host),
@@ -175,7 +235,7 @@ impl Aim<'_> {
         self.fault(strike, pair, start, Target::Hosts(vec![host]), lasts);
     }
 
-    fn during_first_start(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot) {
+    fn during_first_start(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot<'a>) {
         let (start, host) = match self.at_start(Phase::Boot, &pair.hosts) {
             Some((breakpoint, host)) => {
                 (self.hit(Breakpoint { from: Some(Duration::ZERO), ..breakpoint }), host)
@@ -188,12 +248,22 @@ impl Aim<'_> {
         self.during_recovery(strike, pair, &[host], lasts);
     }
 
-    fn lose_request(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot) {
+    fn lose_message(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot<'a>) {
+        let routine = slot.mark.point.filter(|_| slot.mark.position.is_some()).map(|point| point.routine);
+
+        // Where replies are not decoded, the reset comes shortly before one is due.
+        let awaited = routine.filter(|routine| {
+            routine.operation == Operation::Send && pair.situation.course == Course::ReplyInFlight
+        });
+        let delay = awaited.map_or(Duration::ZERO, |send| send.latency * 9 / 10);
+
+        let on_port = routine.filter(|routine| routine.operation.is_on_network());
+        strike.add(self.after(routine, delay, slot), reset(pair, on_port), Duration::ZERO);
+    }
+
+    fn break_reconnect(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot<'a>) {
         let request = self.request_to(&pair.hosts);
         strike.add(self.after(request, Duration::ZERO, slot), reset(pair, request), Duration::ZERO);
-        if pair.situation.course != Course::AgainInHandshake {
-            return;
-        }
 
         let Some(request) = request else {
             return strike.add(strike.later(self.draw.span(1, 2)), reset(pair, None), Duration::ZERO);
@@ -209,6 +279,7 @@ impl Aim<'_> {
         let breakpoint = Breakpoint {
             operation: Operation::Send,
             object: request.object.clone(),
+            filter: CallFilter::default(),
             nth: u64::from(slot.index) % HANDSHAKE_MESSAGES + 1,
             from: None,
             on: vec![self.draw.one_of(&callers)],
@@ -220,42 +291,41 @@ impl Aim<'_> {
         );
     }
 
-    fn lose_reply(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot) {
-        let request = self.request_to(&pair.hosts);
-        let cut = self
-            .draw
-            .words
-            .verb("cut")
-            .filter(|cut| pair.hosts.iter().all(|host| self.hosts(cut).contains(host)));
+    fn silence(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot<'a>) {
+        self.fault(strike, pair, Start::At(slot.from), Target::Hosts(pair.hosts.clone()), slot.lasts);
 
-        // A service that syncs has carried out a write, and those replies matter most.
-        let mut syncs = self.activity.of_hosts(&pair.hosts);
-        syncs.retain(|routine| routine.operation == Operation::Sync);
-        let sync = self.routine(&syncs);
-
-        let start = match (request, cut) {
-            (Some(request), Some(cut)) if sync.is_none() || slot.index % 3 == 2 => {
-                let start = self.after(Some(request), Duration::ZERO, slot);
-                let drops_replies = Action::new(cut)
-                    .with("from", Target::Hosts(pair.hosts.clone()))
-                    .with("to", Target::THERE);
-                let lasts = self.share(request.latency, (150, 200)).min(slot.lasts) + MILLISECOND * 20;
-                strike.add(start, drops_replies, lasts);
-
-                // The caller has to get the reset, but no retransmission of the reply.
-                strike.later(lasts + MILLISECOND)
+        // These pauses only save CPU time.
+        if let Some(pause) = self.draw.words.verb("pause") {
+            let allowed = self.hosts(pause);
+            if pair.hosts.iter().all(|host| allowed.contains(host)) {
+                let action = Action::new(pause).with("target", Target::Hosts(pair.hosts.clone()));
+                strike.add(Start::At(slot.from), action, slot.lasts - CLIENTS_WORK);
             }
-            (Some(request), None) if sync.is_none() => {
-                self.after(Some(request), request.latency * 9 / 10, slot)
+
+            let clients = self.pausable_clients();
+            if !clients.is_empty() {
+                let action = Action::new(pause).with("target", Target::Hosts(clients));
+                let until = slot.from + slot.lasts - CLIENTS_WORK_EVERY;
+                let first = at(slot.from + CLIENTS_WORK, action);
+                strike.0.push(Step {
+                    lasts: Some(CLIENTS_WORK_EVERY - CLIENTS_WORK),
+                    every: Some(CLIENTS_WORK_EVERY),
+                    until: Some(until),
+                    ..first
+                });
             }
-            _ => self.after(sync, Duration::ZERO, slot),
-        };
-        strike.add(start, reset(pair, request), Duration::ZERO);
+        }
+
+        // A program may have given up.
+        if let Some(restart) = self.draw.words.verb("restart") {
+            let action = Action::new(restart).with("target", Target::DOWN);
+            strike.add(Start::At(slot.from + slot.lasts + MILLISECOND), action, Duration::ZERO);
+        }
     }
 
-    fn without_load(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot) {
-        let Some((stack, pause)) = self.stack.zip(self.draw.words.verb("pause")) else { return };
-        let clients: Vec<HostIx> = stack.client_programs().flat_map(|client| client.hosts.clone()).collect();
+    fn without_load(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot<'a>) {
+        let Some(pause) = self.draw.words.verb("pause") else { return };
+        let clients = self.pausable_clients();
 
         // Shortly before its next request, a client has none outstanding.
         let routines = self.activity.of_hosts(&clients);
@@ -270,7 +340,7 @@ impl Aim<'_> {
         self.fault(strike, pair, start, Target::Hosts(pair.hosts.clone()), lasts);
     }
 
-    fn lose_members(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot) {
+    fn lose_members(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot<'a>) {
         let Some(service) = self.stack.and_then(|stack| stack.service_of(pair.hosts[0])) else { return };
         let answers = |host: &HostIx| -> u64 {
             let routines = self.activity.of_hosts(&[*host]);
@@ -294,17 +364,17 @@ impl Aim<'_> {
         }
         lost.sort_unstable();
 
-        let start = self.at_work(&pair.hosts, slot);
+        let start = self.at_point(slot);
         strike.add(start, Action::new(pair.verb).with("target", Target::Hosts(lost)), Duration::ZERO);
     }
 }
 
-fn comes_again(course: Course, slot: Slot) -> bool {
+fn comes_again(course: Course, slot: Slot<'_>) -> bool {
     course == Course::AgainInRecovery && slot.index % 2 == 1
 }
 
 /// A restart would hide what the fault did to the program's memory, so the first of several strikes has none.
-fn ends_in_power_loss(course: Course, slot: Slot) -> bool {
+fn ends_in_power_loss(course: Course, slot: Slot<'_>) -> bool {
     course == Course::ThenPowerLoss && (slot.index > 0 || slot.count == 1)
 }
 

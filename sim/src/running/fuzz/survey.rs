@@ -9,6 +9,7 @@ use std::time::Duration;
 use firedrill_world::{HostIx, micros};
 
 use super::activity::{Activity, Routine};
+use super::ageing::{Age, RarePoint};
 use super::draw::{at, calm_ms};
 use super::settings::clients;
 use super::stack::offered;
@@ -71,8 +72,12 @@ pub(crate) struct Survey {
     pub(super) usual_requests: Vec<UsualRequest>,
     /// Whether built-in clients or a driver made requests.
     pub(super) has_history: bool,
-    /// How long it ran without a fault.
-    limit_us: u64,
+    /// When the programs had started, and how long it ran without a fault.
+    pub(super) booted_us: u64,
+    pub(super) limit_us: u64,
+    /// What [a longer run](super::ageing) has added, if there was one.
+    pub(super) rare_points: Vec<RarePoint>,
+    pub(crate) age: Option<Age>,
 }
 
 impl Survey {
@@ -97,6 +102,7 @@ impl Survey {
             // Nobody asks for its verdict.
             settle_within: Some(Duration::from_millis(1)),
             resumes: None,
+            shared_until: None,
             steps,
             expects: Vec::new(),
             ..like.clone()
@@ -116,7 +122,12 @@ impl Survey {
         let calls: Vec<Call> = record
             .calls
             .iter()
-            .map(|call| Call { object: shape(call), site: String::new(), ..*call })
+            .map(|call| Call {
+                object: shape(call),
+                site: String::new(),
+                exchange: call.exchange.clone(),
+                ..*call
+            })
             .collect();
         let in_service_us = booted_us..=limit_us.saturating_sub(1);
         let activity = Activity::of(&calls, &clients(like), in_service_us.clone());
@@ -128,7 +139,8 @@ impl Survey {
                 short_activities.push((service.hosts.clone(), during_work));
             }
         }
-        let calls = calls.into_iter().map(|call| (call.at_us, call.host, call.operation, call.object));
+        let outputs = calls.into_iter().filter(|call| call.operation.is_output());
+        let calls = outputs.map(|call| (call.at_us, call.host, call.operation, call.object));
         let mut points: BTreeMap<_, BTreeMap<usize, Vec<u64>>> = BTreeMap::new();
         for (at_us, host, operation, object) in calls.chain(lines) {
             let phase = match at_us {
@@ -168,7 +180,44 @@ impl Survey {
             services: record.services.clone(),
             usual_requests: record.usual_requests.clone(),
             has_history: !record.history.entries.is_empty(),
+            booted_us,
             limit_us,
+            rare_points: Vec::new(),
+            age: None,
+        }
+    }
+
+    /// A drill without faults whose clients end as soon as each `GET` has succeeded, so that the testbed repeats those. `None` without any.
+    pub(crate) fn repetition_drill(&self, like: &DrillSpec, words: &Dialect) -> Option<DrillSpec> {
+        let reads = self.usual_requests.iter().filter(|request| request.is_read);
+        let all_read_at =
+            Duration::from_millis(reads.map(|request| request.first_read_us).max()? / 1_000 + 100);
+        let resumes = self.resumes(like)?;
+
+        let stack = like.stack.as_ref()?;
+        let clients: Vec<HostIx> = stack.client_programs().flat_map(|client| client.hosts.clone()).collect();
+        let kill = words.verb("kill").filter(|_| !clients.is_empty());
+        let end_clients =
+            kill.map(|kill| at(all_read_at, Action::new(kill).with("target", Target::Hosts(clients))));
+
+        Some(DrillSpec {
+            time_limit: all_read_at + Duration::from_millis(100),
+            settle_within: Some(RECOVERY),
+            resumes: Some(resumes),
+            shared_until: None,
+            steps: Vec::from_iter(end_clients),
+            expects: Vec::new(),
+            ..like.clone()
+        })
+    }
+
+    /// No drill is held to a request whose repetition failed in that drill, since a server may ignore the testbed for reasons of its own.
+    pub(crate) fn drop_unrepeatable(&mut self, repeated: &Record) {
+        let failed: Vec<&UsualRequest> =
+            repeated.usual_requests.iter().filter(|request| request.fails_repetition).collect();
+        for request in &mut self.usual_requests {
+            request.fails_repetition =
+                failed.iter().any(|it| (&it.listener, &it.kind) == (&request.listener, &request.kind));
         }
     }
 
@@ -256,7 +305,8 @@ fn short_work(
 }
 
 fn most_frequent(requests: &[UsualRequest]) -> Resumes {
-    let mut requests: Vec<&UsualRequest> = requests.iter().collect();
+    let mut requests: Vec<&UsualRequest> =
+        requests.iter().filter(|request| !request.fails_repetition).collect();
     requests.order_by_key(|request| u64::MAX - request.successes);
 
     let mut resumes = Resumes::default();
@@ -275,7 +325,7 @@ fn hosts(point: &Point) -> Vec<usize> {
 
 /// The port of a call, or the end of its path with `*` for each number or id.
 pub(crate) fn shape(Call { operation, object, .. }: &Call) -> String {
-    if operation.is_on_network() {
+    if operation.is_on_network() || *operation == Operation::Clock {
         return object.clone();
     }
     let tail = object.rmatch_indices('/').nth(1).map_or(&**object, |(slash, _)| &object[slash + 1..]);
@@ -313,6 +363,7 @@ mod tests {
             host: 0,
             operation: Operation::Sync,
             object: path.to_owned(),
+            exchange: None,
             site: String::new(),
         };
         assert_eq!(shape(&call("db-1.data/member/wal/00af-0001.wal")), "wal/*-*.wal");

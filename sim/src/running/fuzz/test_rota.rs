@@ -1,10 +1,12 @@
-//! Which seed tries which [situation](super::situations) on which hosts of a turmoil test. Seeds take turns as [for programs](super::rota).
+//! Which seed tries which [situation](super::situations) on which hosts of a turmoil test. Seeds take turns as [for programs](super::schedule).
 
 use firedrill_world::HostIx;
 
-use super::rota::{Pair, prime_from, turn};
+use super::rota::Pair;
+use super::schedule::{prime_from, turn};
 use super::situations::{SITUATIONS, TestFault};
 use super::timed::acts_on_hosts;
+use super::timing::Pace;
 use crate::model::scenario::{Dialect, DrillSpec, Verb};
 
 /// What decides the pairs of a test.
@@ -72,6 +74,8 @@ impl TestRota<'_> {
                     volume_sharers: Vec::new(),
                     spared_sharer: None,
                     calls: Vec::new(),
+                    points: 0,
+                    pace: Pace::new(situation, 0, situation.strikes),
                     obstacle,
                 });
             }

@@ -1,4 +1,4 @@
-//! When the [strikes](super::strikes) of a situation come: each gets a slot of the drill, and within it a moment of the service's work.
+//! When the [strikes](super::strikes) of a situation come: each gets a slot of the drill, and waits there for its [point](super::points).
 
 use std::time::Duration;
 
@@ -6,60 +6,138 @@ use firedrill_world::HostIx;
 
 use super::activity::Routine;
 use super::aimed::Aim;
-use super::situations::Length;
+use super::points::{Work, WorkPoint};
+use super::rota::Pair;
+use super::situations::{Concern, Course, Length, Situation};
 use super::timed::millis;
-use crate::model::scenario::{Breakpoint, Start, Trigger};
+use crate::model::scenario::{Breakpoint, CallFilter, Operation, Start, Trigger};
 
 /// Leases, locks and request timeouts mostly last up to 30 s or up to a minute.
 const LONG_MS: [(u64, u64); 2] = [(35_000, 45_000), (62_000, 70_000)];
 /// A single fault also outlasts most limits on retries.
 const LONGEST_MS: (u64, u64) = (62_000, 125_000);
+/// Linux gives up a silent connection after about 15.5 minutes, and pools then retry for a few more.
+const SILENCE_MS: (u64, u64) = (20 * 60_000, 22 * 60_000);
 /// The time for work after a long fault.
 const AFTERWARDS: Duration = Duration::from_secs(6);
-/// No drill is extended by more than this.
+/// A file with a shorter `time_limit` has its long faults shortened.
 pub(crate) const EXTENSION_MAX: Duration = Duration::from_secs(140);
 /// A longer burst is one message in many writes.
 const BURST_MAX: u64 = 8;
+/// No drill is extended by more than this to wait for one point.
+const WAIT_MAX: Duration = Duration::from_secs(16);
+/// How many consecutive readings of the clock are tried as the one to stall before.
+const READINGS_MAX: u64 = 3;
+
+/// How fast a pair goes through its points.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Pace {
+    /// In each drill.
+    pub(super) strikes: u32,
+    /// Its drills in each round.
+    pub(super) turns: u64,
+}
+
+impl Pace {
+    pub(super) fn new(situation: &Situation, points: usize, strikes_max: u32) -> Self {
+        // What a power loss leaves on the disk is a matter of luck, so one try says little.
+        let tries = if situation.course == Course::Aged && situation.verbs == ["kill"] { 3 } else { 1 };
+        let wanted = points as u64 * tries;
+
+        let turns = wanted.div_ceil(strikes_max.into()).clamp(1, situation.turns_max);
+        let strikes = u32::try_from(wanted.div_ceil(turns)).unwrap_or(u32::MAX);
+        Self { strikes: strikes.max(situation.strikes).min(strikes_max), turns }
+    }
+}
+
+/// What one strike waits for.
+#[derive(Clone, Copy)]
+pub(super) struct Mark<'a> {
+    /// `None` if the survey has seen no work.
+    pub(super) point: Option<WorkPoint<'a>>,
+    /// The position of the point among those of its pair, if it has one.
+    pub(super) position: Option<usize>,
+    /// Whether an earlier strike of this drill has the same point.
+    pub(super) is_repeated: bool,
+}
 
 /// The part of a drill that one strike has.
 #[derive(Clone, Copy)]
-pub(super) struct Slot {
+pub(super) struct Slot<'a> {
     pub(super) index: u32,
     pub(super) count: u32,
+    pub(super) mark: Mark<'a>,
     pub(super) from: Duration,
     /// How long its fault lasts.
     pub(super) lasts: Duration,
     pub(super) until: Duration,
 }
 
-/// A moment in the cycle of a service's work.
-#[derive(Clone, Copy)]
-enum Moment {
-    /// Shortly before it sends something. A job that makes no system calls runs then.
-    BeforeOutput,
-    /// While a request waits for its answer.
-    InRequest,
-    /// At one of its system calls.
-    AtCall,
-    BetweenCalls,
-}
-
 impl<'a> Aim<'a> {
-    /// The slots end after the time limit only if `may_extend` is set.
-    pub(super) fn slots(&mut self, count: u32, length: Length, may_extend: bool) -> Vec<Slot> {
+    /// The points of the drill with this number among those of its pair.
+    pub(super) fn marks(&mut self, pair: &Pair, count: u32, number: u64) -> Vec<Mark<'a>> {
+        let work = Work {
+            survey: self.survey,
+            stack: self.stack,
+            hosts: &pair.hosts,
+            is_dependency: pair.is_of_dependency,
+        };
+        let points = work.points(pair.situation.concern);
+        if points.is_empty() {
+            let all = [work.points(Concern::Steps), work.points(Concern::Readings)].concat();
+            // A rare call may not come within the slot.
+            let weighted: Vec<_> =
+                all.into_iter().map(|point| (point, point.count().min(20).pow(2))).collect();
+            let random = |_| Mark { point: self.draw.weighted(&weighted), position: None, is_repeated: true };
+            return (0..count).map(random).collect();
+        }
+
+        let length = points.len() as u64;
+        let first = number % length * u64::from(count);
+        let mark = |index: u64| {
+            let position = usize::try_from((first + index) % length).expect("it is less than a length");
+            Mark { point: Some(points[position]), position: Some(position), is_repeated: index >= length }
+        };
+        (0..count.into()).map(mark).collect()
+    }
+
+    /// One slot for each mark. They end after the time limit only if `may_extend` is set.
+    pub(super) fn slots(
+        &mut self,
+        situation: &Situation,
+        marks: &[Mark<'a>],
+        may_extend: bool,
+    ) -> Vec<Slot<'a>> {
+        let count = u32::try_from(marks.len()).expect("a drill has a few strikes");
+        let length = situation.length;
         let room = self.drill.time_limit.saturating_sub(self.calm) * 9 / 10;
         let shorter = self.draw.one_of(&[0, 1]);
 
-        let mut slots: Vec<Slot> = Vec::new();
-        for index in 0..count {
+        let mut slots: Vec<Slot<'a>> = Vec::new();
+        for (index, &mark) in (0..).zip(marks) {
             let begins = slots.last().map_or(self.calm, |last| last.until);
-            let is_shorter = index % 2 == shorter;
+            let is_shorter = index == shorter || index > 1;
+            let wait = mark
+                .point
+                .filter(|_| mark.position.is_some())
+                .map_or(Duration::ZERO, |point| point.period().min(WAIT_MAX));
 
-            if length == Length::Long && may_extend {
+            if matches!(length, Length::Long | Length::Minutes) && may_extend {
+                let range_ms = match (length, count) {
+                    (Length::Minutes, _) => SILENCE_MS,
+                    (_, 1) => LONGEST_MS,
+                    _ => LONG_MS[usize::from(!is_shorter)],
+                };
                 let from = begins + self.moment(Duration::from_secs(1), Duration::from_secs(3));
-                let range_ms = if count == 1 { LONGEST_MS } else { LONG_MS[usize::from(!is_shorter)] };
                 let lasts = Duration::from_millis(self.draw.between(range_ms));
-                slots.push(Slot { index, count, from, lasts, until: from + lasts + AFTERWARDS });
+                slots.push(Slot {
+                    index,
+                    count,
+                    mark,
+                    from,
+                    lasts,
+                    until: from + whole_millis(wait * 2) + lasts + AFTERWARDS,
+                });
                 continue;
             }
 
@@ -72,11 +150,15 @@ impl<'a> Aim<'a> {
             let (offset_percent, lasts_percent) = match length {
                 Length::Brief => ((5, 35), (2, 40)),
                 Length::Sustained => ((5, 20), (45, 70)),
-                Length::Long => ((2, 8), (75, 88)),
+                Length::Long | Length::Minutes => ((2, 8), (75, 88)),
             };
             let from = self.moment(begins, begins) + self.share(width, offset_percent);
             let lasts = self.share(width, lasts_percent).max(Duration::from_millis(1));
-            slots.push(Slot { index, count, from, lasts, until: begins + width });
+
+            // A fault often makes a client start its visit again. The last strike also waits for those that are overdue.
+            let needed = if index + 1 == count { wait * 2 } else { wait * 3 / 4 };
+            let width = if may_extend { width.max(whole_millis(needed)) } else { width };
+            slots.push(Slot { index, count, mark, from, lasts, until: begins + width });
         }
         slots
     }
@@ -86,56 +168,36 @@ impl<'a> Aim<'a> {
         self.moment(whole * least_percent / 100, whole * most_percent / 100)
     }
 
-    /// The start of a strike that meets the work of these hosts. Consecutive strikes take different moments of it.
-    pub(super) fn at_work(&mut self, hosts: &[HostIx], slot: Slot) -> Start<Trigger> {
-        let moment = match (slot.index % 4, slot.count) {
-            (0, _) => Moment::BeforeOutput,
-            (1, 2) => self.draw.one_of(&[Moment::InRequest, Moment::AtCall]),
-            (1, _) => Moment::AtCall,
-            (2, _) => Moment::InRequest,
-            _ => self.draw.one_of(&[Moment::BetweenCalls, Moment::AtCall]),
+    /// The start of a strike at its point.
+    pub(super) fn at_point(&mut self, slot: Slot<'a>) -> Start<Trigger> {
+        let Some(WorkPoint { routine, gap }) = slot.mark.point else {
+            return self.after(None, Duration::ZERO, slot);
         };
+        let Some(gap) = gap else { return self.after(Some(routine), Duration::ZERO, slot) };
 
-        let mut routines = self.activity.of_hosts(hosts);
-        let (routine, delay) = match moment {
-            Moment::InRequest if let Some(request) = self.request_to(hosts) => {
-                (Some(request), self.share(request.latency, (30, 95)))
-            }
-            Moment::AtCall => (self.routine(&routines), Duration::ZERO),
-            Moment::BeforeOutput => {
-                if routines.iter().any(|routine| routine.operation.is_on_network()) {
-                    routines.retain(|routine| routine.operation.is_on_network());
-                }
-                self.in_period(&routines, (85, 98))
-            }
-            Moment::InRequest | Moment::BetweenCalls => self.in_period(&routines, (2, 85)),
-        };
-        self.after(routine, delay.min((slot.until - slot.from) / 2), slot)
+        // A worker first waits for a job and then does it, so the job is at the end of a gap.
+        let percent = if slot.mark.is_repeated && self.draw.one_in(2).is_some() { (2, 85) } else { (85, 98) };
+        let delay = self.share(gap.length, percent).min((slot.until - slot.from) / 2);
+        let mut start = self.after(Some(routine), delay, slot);
+
+        if let Some(follows) = &gap.follows
+            && let Start::AfterEvent(Trigger::Breakpoint(breakpoint), _) = &mut start
+        {
+            breakpoint.filter.gap_min = Some(*follows.start()).filter(|least| !least.is_zero());
+            breakpoint.filter.gap_max = Some(*follows.end());
+            breakpoint.nth = (breakpoint.nth * gap.count / routine.count).max(1);
+        }
+        start
     }
 
-    fn in_period(
-        &mut self,
-        routines: &[&'a Routine],
-        percent: (u32, u32),
-    ) -> (Option<&'a Routine>, Duration) {
-        let routine = self.routine(routines);
-        (routine, self.share(routine.map_or(Duration::ZERO, |routine| routine.period), percent))
-    }
-
-    /// One of these. The operation is drawn first, or a program with many files would have nothing else struck.
-    pub(super) fn routine(&mut self, routines: &[&'a Routine]) -> Option<&'a Routine> {
+    fn routine(&mut self, routines: &[&'a Routine]) -> Option<&'a Routine> {
         // A rare call may not come within the slot.
-        let weight = |routine: &Routine| routine.count.min(20).pow(2) * 1_000;
-        let alike = |routine: &Routine| {
-            routines.iter().filter(|other| other.operation == routine.operation).count() as u64
-        };
-
         let weighted: Vec<_> =
-            routines.iter().map(|routine| (*routine, weight(routine).div_ceil(alike(routine)))).collect();
+            routines.iter().map(|routine| (*routine, routine.count.min(20).pow(2))).collect();
         self.draw.weighted(&weighted)
     }
 
-    /// A kind of request that these hosts get. Those among replicas are mostly heartbeats, so others are preferred.
+    /// The sends by which these hosts get requests. Those among replicas are mostly heartbeats, so others are preferred.
     pub(super) fn request_to(&mut self, hosts: &[HostIx]) -> Option<&'a Routine> {
         let mut requests = self.survey.requests_to(hosts);
         if requests.iter().any(|request| !hosts.contains(&request.host)) && self.draw.one_in(4).is_none() {
@@ -145,7 +207,12 @@ impl<'a> Aim<'a> {
     }
 
     /// A start at one call of a routine, or at a fixed time if there is none.
-    pub(super) fn after(&mut self, routine: Option<&Routine>, delay: Duration, slot: Slot) -> Start<Trigger> {
+    pub(super) fn after(
+        &mut self,
+        routine: Option<&Routine>,
+        delay: Duration,
+        slot: Slot<'_>,
+    ) -> Start<Trigger> {
         let short_work = self.activity.short_work.as_ref();
         let Some(routine) = routine else {
             return Start::At(short_work.map_or(slot.from, |work| self.moment(*work.start(), *work.end())));
@@ -169,16 +236,24 @@ impl<'a> Aim<'a> {
                 let from = Duration::from_secs(millis(*work.start()) * 9 / 10_000);
                 (from, self.draw.between((progress(slot.index) + 1, progress(slot.index + 1))))
             }
+            None if routine.operation == Operation::Clock => {
+                (slot.from, self.draw.between((1, READINGS_MAX)))
+            }
             None => (slot.from, self.draw.between((1, routine.burst.min(BURST_MAX)))),
         };
 
         let breakpoint = Breakpoint {
             operation: routine.operation,
             object: routine.object.clone(),
+            filter: CallFilter { request: routine.request.clone(), ..CallFilter::default() },
             nth,
             from: Some(from),
             on,
         };
-        Start::AfterEvent(Trigger::Breakpoint(breakpoint), Duration::from_millis(millis(delay)))
+        Start::AfterEvent(Trigger::Breakpoint(breakpoint), whole_millis(delay))
     }
+}
+
+fn whole_millis(duration: Duration) -> Duration {
+    Duration::from_millis(millis(duration))
 }

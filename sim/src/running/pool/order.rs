@@ -58,8 +58,18 @@ impl Order {
 
         let no_includes = |_: &Path| Err(io::ErrorKind::NotFound.into());
         let read = DrillSpec::parse(&self.text, Path::new("order.toml"), &no_includes, dialect).ok()?;
-        let DrillSpec { time_limit, hosts, net, clients, mut steps, settle_within, resumes, fails, .. } =
-            read;
+        let DrillSpec {
+            time_limit,
+            hosts,
+            net,
+            clients,
+            mut steps,
+            settle_within,
+            resumes,
+            shared_until,
+            fails,
+            ..
+        } = read;
 
         for (step, id) in steps.iter_mut().zip(&self.step_ids) {
             step.id.clone_from(id);
@@ -81,6 +91,7 @@ impl Order {
             steps,
             settle_within,
             resumes,
+            shared_until,
             fails,
             ..inherited.clone()
         };

@@ -7,7 +7,7 @@ use xxhash_rust::xxh3::xxh3_128;
 
 use crate::model::file::Written;
 use crate::model::scenario::{Action, DrillSpec, SHARED_BOOT, Step, Value, shared_luck};
-use crate::running::drill::Options;
+use crate::running::drill::{Options, first_influence};
 use crate::running::stop::Decided;
 
 /// One run.
@@ -42,13 +42,16 @@ pub(super) struct RunKey {
     pub(super) script: u128,
     /// The seed of the set-up or of the shared boot.
     pub(super) boot_seed: u64,
+    /// Whether the run has `shared_until`.
+    pub(super) is_aged: bool,
     options: u128,
 }
 
 impl RunRequest {
-    /// A run without details, which may share its set-up.
+    /// A run without details, which may share its set-up, and the time in which it ages.
     pub(crate) fn new(scenario: DrillSpec) -> Self {
-        Self { scenario, options: Options::default(), reuse: Reuse::SETUP }
+        let shared = scenario.shared_until.and_then(|until| Some(until.min(first_influence(&scenario, 0)?)));
+        Self { scenario, options: Options::default(), reuse: shared.map_or(Reuse::SETUP, Reuse::Snapshot) }
     }
 
     pub(crate) fn with(self, options: Options) -> Self {
@@ -69,6 +72,7 @@ impl RunRequest {
             subject: subject_hash(&self.scenario),
             script: script_hash(&self.scenario),
             boot_seed: shared_luck(&self.scenario, seed).map_or(seed, |(_, first)| first),
+            is_aged: self.scenario.shared_until.is_some(),
             options: hash(&(seed, self.options.branch, self.options.inputs_max, decided)),
         }
     }
@@ -97,6 +101,7 @@ fn subject_hash(scenario: &DrillSpec) -> u128 {
         steps: _,
         settle_within: _,
         resumes: _,
+        shared_until: _,
         fails: _,
         // No run reads these.
         name: _,
@@ -116,14 +121,16 @@ fn subject_hash(scenario: &DrillSpec) -> u128 {
 }
 
 pub(super) fn script_hash(scenario: &DrillSpec) -> u128 {
-    let DrillSpec { time_limit, hosts, net, clients, steps, settle_within, resumes, fails, .. } = scenario;
+    let DrillSpec {
+        time_limit, hosts, net, clients, steps, settle_within, resumes, shared_until, fails, ..
+    } = scenario;
     let shared_boot = scenario.config.get(SHARED_BOOT).map(|entry| &entry.node.value);
 
     let step_hash = |Step { id, start, action, lasts, each_time, every, until, span: _ }: &Step<_>| {
         hash(&(id, start, without_spans(action), lasts, each_time, every, until))
     };
     let steps: Vec<u128> = steps.iter().map(step_hash).collect();
-    hash(&(time_limit, hosts, net, clients, steps, settle_within, resumes, fails, shared_boot))
+    hash(&(time_limit, hosts, net, clients, steps, settle_within, resumes, shared_until, fails, shared_boot))
 }
 
 /// An action as a text that does not depend on its place in a file.

@@ -65,6 +65,7 @@ impl<S: Driver> Server<'_, S> {
         let options = Options::from(order.options);
         let stop = &self.stops.run.or_at(order.decided);
 
+        order.snapshot_at.into_iter().for_each(|at| self.age_snapshot(scenario, options, at));
         if !order.snapshot_at.is_some_and(|at| self.has_snapshot_for(scenario, options, at)) {
             if self.starts == STARTS_MAX {
                 return line(&Response::Declined);
@@ -90,6 +91,19 @@ impl<S: Driver> Server<'_, S> {
         // This also shows why a copy of the snapshot gave no record.
         self.snapshot = None;
         line(&Response::of(self.system.judge(scenario, options, stop)))
+    }
+
+    /// Plays on from the snapshot, if the run shares more with others. A campaign asks for its aged drills in the order of time.
+    fn age_snapshot(&mut self, scenario: &DrillSpec, options: Options, at: Duration) {
+        let Some((snapshot, taken_at)) = &mut self.snapshot else { return };
+        if scenario.shared_until.is_none() || *taken_at >= at || !snapshot.fits(scenario, options) {
+            return;
+        }
+
+        *taken_at = at;
+        if !snapshot.advance(scenario, options, at.min(scenario.time_limit), &self.stops.snapshot) {
+            self.snapshot = None;
+        }
     }
 
     fn has_snapshot_for(&self, scenario: &DrillSpec, options: Options, at: Duration) -> bool {

@@ -53,12 +53,20 @@ impl Workers {
     pub(super) fn lease(&self, key: RunKey, jobs: usize, stop: &Stop) -> Option<Lease<'_>> {
         let mut state = self.wait_for_place(jobs, stop)?;
 
+        // Ageing is expensive to repeat, so a worker that holds an aged system is kept beside the others.
+        let is_alike = |idle: &Idle| idle.last_run.is_aged == key.is_aged;
+        let places = jobs + usize::from(!state.idle.iter().all(is_alike));
+
         let has_same_boot =
             |idle: &Idle| idle.last_run.subject == key.subject && idle.last_run.boot_seed == key.boot_seed;
-        let fitting = state.idle.iter().rposition(has_same_boot);
+        let fitting = state.idle.iter().rposition(|idle| is_alike(idle) && has_same_boot(idle));
         // Another thread will probably come back for the snapshot of its own worker.
-        let own = state.idle.iter().rposition(|idle| idle.last_user == std::thread::current().id());
-        let oldest = (state.busy + state.idle.len() >= jobs).then_some(0);
+        let own = state
+            .idle
+            .iter()
+            .rposition(|idle| is_alike(idle) && idle.last_user == std::thread::current().id());
+        let is_full = state.busy + state.idle.len() >= places;
+        let oldest = is_full.then(|| state.idle.iter().position(is_alike).unwrap_or(0));
 
         let idle = fitting.or(own).or(oldest).map(|index| state.idle.remove(index));
         state.busy += 1;

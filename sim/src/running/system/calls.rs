@@ -2,13 +2,15 @@
 //!
 //! Watching changes nothing in a run until a [breakpoint](crate::model::scenario::Operation) is hit.
 
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use firedrill_world::{HostIx, Instant};
 
 use crate::model::record::Call;
-use crate::model::scenario::{Breakpoint, Operation, StepIx};
+use crate::model::scenario::{Breakpoint, Operation, RequestKind, StepIx};
+use crate::model::text::Secrets;
 
 struct Armed {
     step: StepIx,
@@ -17,12 +19,16 @@ struct Armed {
     /// Whether its `from` has come.
     counts: bool,
     seen: u64,
+    /// When each host last made a matching call, by its own clock.
+    last_seen: BTreeMap<HostIx, Instant>,
 }
 
 #[derive(Default)]
 struct State {
     armed: Vec<Armed>,
     keeps_calls: bool,
+    /// A breakpoint names a kind of request as outputs show it.
+    secrets: Secrets,
     /// Since the conductor looked last.
     calls: Vec<Call>,
     hits: Vec<Hit>,
@@ -40,8 +46,8 @@ pub(crate) struct Calls {
 }
 
 impl Calls {
-    pub(crate) fn new(keeps_calls: bool) -> Self {
-        let state = State { keeps_calls, ..State::default() };
+    pub(crate) fn new(keeps_calls: bool, secrets: Secrets) -> Self {
+        let state = State { keeps_calls, secrets, ..State::default() };
         Self { state: Arc::new(Mutex::new(state)), is_on: Arc::new(AtomicBool::new(keeps_calls)) }
     }
 
@@ -64,7 +70,14 @@ impl Calls {
     pub(crate) fn arm(&self, step: StepIx, breakpoint: Breakpoint, each_time: bool) {
         self.is_on.store(true, Ordering::Relaxed);
         if let Some(mut state) = self.state() {
-            state.armed.push(Armed { step, breakpoint, each_time, counts: false, seen: 0 });
+            state.armed.push(Armed {
+                step,
+                breakpoint,
+                each_time,
+                counts: false,
+                seen: 0,
+                last_seen: BTreeMap::new(),
+            });
         }
     }
 
@@ -90,33 +103,59 @@ impl Calls {
     /// Counts a line for the breakpoints whose text it `has`.
     pub(crate) fn printed(&self, host: HostIx, has: impl Fn(&str) -> bool) {
         if let Some(mut state) = self.state() {
-            state.count(host, Operation::Log, "", |breakpoint| has(&breakpoint.object));
+            state.count(host, Operation::Log, Instant::ZERO, || None, |breakpoint| has(&breakpoint.object));
         }
     }
 }
 
 impl State {
-    /// Returns whether a breakpoint is hit.
+    /// Returns whether a breakpoint is hit. `describe` gives the call in words.
     fn count(
         &mut self,
         host: HostIx,
         operation: Operation,
-        object: &str,
+        now: Instant,
+        describe: impl Fn() -> Option<String>,
         matches: impl Fn(&Breakpoint) -> bool,
     ) -> bool {
         let before = self.hits.len();
-        self.armed.retain_mut(|Armed { step, breakpoint, each_time, counts, seen }| {
+        self.armed.retain_mut(|Armed { step, breakpoint, each_time, counts, seen, last_seen }| {
             if !*counts || !breakpoint.watches(host, operation) || !matches(breakpoint) {
                 return true;
             }
+            let gap = last_seen.insert(host, now).map(|last| now.since(last));
+            if !breakpoint.filter.admits_gap(gap) {
+                return true;
+            }
+
             *seen += 1;
             let is_hit = seen.is_multiple_of(breakpoint.nth);
             if is_hit {
-                self.hits.push((*step, host, (operation != Operation::Log).then(|| operation.done(object))));
+                self.hits.push((*step, host, describe()));
             }
             !is_hit || *each_time
         });
         self.hits.len() > before
+    }
+
+    /// Counts a call, and keeps it if the run does. Returns whether a breakpoint is hit.
+    fn note(&mut self, now: Instant, call: Call, site: impl FnOnce() -> String) -> bool {
+        let request = call.exchange.as_ref().map(|(_, request)| request);
+        let matches = |breakpoint: &Breakpoint| {
+            let wanted = breakpoint.filter.request.as_ref();
+            breakpoint.matches(&call.object) && wanted.is_none_or(|wanted| Some(wanted) == request)
+        };
+        let describe = || Some(call.operation.done(&call.object, request));
+        let is_hit = self.count(HostIx(call.host), call.operation, now, describe, matches);
+
+        if self.keeps_calls {
+            self.calls.push(Call { site: site(), ..call });
+        }
+        is_hit
+    }
+
+    fn counting(&self) -> impl Iterator<Item = &Breakpoint> {
+        self.armed.iter().filter(|armed| armed.counts).map(|armed| &armed.breakpoint)
     }
 }
 
@@ -127,20 +166,77 @@ pub struct CallWatch {
     host: HostIx,
 }
 
+/// What a node has to watch, beyond its system calls.
+#[derive(Debug, Clone, Default)]
+pub struct Watched {
+    /// Whether to report requests and replies.
+    pub exchanges: bool,
+    /// Whether to report a sample of repeated clock readings.
+    pub samples_readings: bool,
+    /// The system calls after which each repeated reading has to be reported. An empty name stands for all.
+    pub readings_after: Vec<String>,
+}
+
 impl CallWatch {
     /// Whether such a call has to be [reported](Self::report).
     pub fn wants(&self, operation: Operation) -> bool {
-        let watches = |armed: &Armed| armed.counts && armed.breakpoint.watches(self.host, operation);
-        self.calls.state().is_some_and(|state| state.keeps_calls || state.armed.iter().any(watches))
+        let watches = |breakpoint: &Breakpoint| breakpoint.watches(self.host, operation);
+        self.calls.state().is_some_and(|state| state.keeps_calls || state.counting().any(watches))
+    }
+
+    /// It stays the same until the node's next input, or until a breakpoint is hit.
+    pub fn watched(&self) -> Watched {
+        let Some(state) = self.calls.state() else { return Watched::default() };
+
+        let readings = state.counting().filter(|breakpoint| breakpoint.watches(self.host, Operation::Clock));
+        Watched {
+            exchanges: state.keeps_calls
+                || state.counting().any(|breakpoint| breakpoint.operation.is_of_exchange()),
+            samples_readings: state.keeps_calls,
+            readings_after: readings.map(|breakpoint| breakpoint.object.clone()).collect(),
+        }
     }
 
     /// Reports a call, by its path or port. Returns whether the node has to stand still until its next input, as a step fires.
-    pub fn report(&self, operation: Operation, object: String, site: impl FnOnce() -> String) -> bool {
+    pub fn report(
+        &self,
+        now: Instant,
+        operation: Operation,
+        object: String,
+        site: impl FnOnce() -> String,
+    ) -> bool {
+        let call =
+            Call { at_us: 0, host: self.host.0, operation, object, exchange: None, site: String::new() };
+        self.calls.state().is_some_and(|mut state| state.note(now, call, site))
+    }
+
+    /// The same for a request that has reached this node, or for its reply. A request counts as a call of its `caller`.
+    pub fn report_exchange(
+        &self,
+        now: Instant,
+        operation: Operation,
+        caller: HostIx,
+        port: u16,
+        kind: RequestKind,
+    ) -> bool {
+        assert!(operation.is_of_exchange());
         let Some(mut state) = self.calls.state() else { return false };
-        let is_hit = state.count(self.host, operation, &object, |breakpoint| breakpoint.matches(&object));
-        if state.keeps_calls {
-            state.calls.push(Call { at_us: 0, host: self.host.0, operation, object, site: site() });
-        }
-        is_hit
+
+        let kind = match kind {
+            RequestKind::Decoded(text) => RequestKind::Decoded(state.secrets.mask(&text).into_owned()),
+            RequestKind::Place(_) => kind,
+        };
+        let (host, peer) =
+            if operation == Operation::Request { (caller, self.host) } else { (self.host, caller) };
+        let exchange = Some((peer.0, kind));
+        let call = Call {
+            at_us: 0,
+            host: host.0,
+            operation,
+            object: port.to_string(),
+            exchange,
+            site: String::new(),
+        };
+        state.note(now, call, String::new)
     }
 }

@@ -3,9 +3,9 @@
 pub(crate) mod calls;
 mod linux;
 
-#[doc(hidden)]
-pub use self::calls::CallWatch;
 pub(crate) use self::calls::Calls;
+#[doc(hidden)]
+pub use self::calls::{CallWatch, Watched};
 #[doc(hidden)]
 pub use self::linux::Linux;
 

@@ -3,7 +3,9 @@
 use firedrill::orchestrator::BlindSpot;
 use firedrill::orchestrator::{NodeReport, Terminated};
 use firedrill::record::{KernelNote, NoteKind};
-use firedrill::verdict::{Cause, Evidence, Process, Ruling, Status, Termination, Waivers, judge};
+use firedrill::verdict::{
+    Cause, Contact, Evidence, Process, Ruling, Status, Strike, Termination, Waivers, judge,
+};
 use firedrill_world::{Duration, Effects, Instant};
 
 use super::{Host, Seen};
@@ -99,11 +101,18 @@ impl Host {
             Status::Failure
         };
 
+        let silence = Strike { cause: Cause::LongSilence, contact: Contact::Program, age: Duration::ZERO };
+        let strike = if self.supervisor.is_in_silence && status == Status::Failure {
+            Some(silence)
+        } else {
+            circumstances.strike
+        };
+
         Termination {
             process: if self.is_test() { Process::Client } else { Process::Service },
             status,
             // No fault is the reason for what the simulation lacks.
-            strike: circumstances.strike.filter(|_| !matches!(end, End::Unsupported(_))),
+            strike: strike.filter(|_| !matches!(end, End::Unsupported(_))),
             is_stopped: self.is_asked_to_stop,
             is_restarted: false,
         }

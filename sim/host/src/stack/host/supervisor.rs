@@ -49,6 +49,8 @@ pub(in crate::stack) enum Instruction {
     Lost(Vec<HostIx>),
     /// Sets the least pause before a failed probe or program is tried again.
     BackOff(Duration),
+    /// A long silence begins or ends.
+    Silence(bool),
     /// For a client that does not end by itself.
     StopProgram,
     Run(Command),
@@ -104,6 +106,7 @@ pub(super) struct Supervisor {
     is_recovering: bool,
     /// See [`Instruction::BackOff`].
     pub(super) backoff: Duration,
+    pub(super) is_in_silence: bool,
     /// The last delay under `restart_backoff`.
     restart_delay: Duration,
     /// The restarts that count against `restart_limit`.
@@ -210,6 +213,7 @@ impl Host {
             Instruction::DropProbe => self.drop_probe(),
             Instruction::BeginDrill => self.kernel.draw_turns(),
             Instruction::BackOff(pause) => self.supervisor.backoff = pause,
+            Instruction::Silence(is_silent) => self.supervisor.is_in_silence = is_silent,
             Instruction::EndFaults => {
                 self.supervisor.is_recovering = true;
                 if let Life::RestartsAt(at) = &mut self.supervisor.life

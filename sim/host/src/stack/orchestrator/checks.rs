@@ -18,6 +18,8 @@ const TRY_AGAIN: i32 = 75;
 const TRY_AGAIN_AFTER: Duration = Duration::from_secs(1);
 /// A pause is this many times as long as the wait before it, which gives seven tries in 20 minutes.
 const PAUSE_FACTOR: u32 = 3;
+/// The least pause between two runs of a periodic check during a long silence.
+const PAUSE_IN_SILENCE: Duration = Duration::from_secs(30);
 
 #[derive(Default)]
 pub(super) struct Progress {
@@ -30,6 +32,8 @@ pub(super) struct Progress {
     /// When each was last due, and those that have had an answer about the time of the faults.
     due: BTreeMap<usize, Instant>,
     answered: BTreeSet<usize>,
+    /// Whether a long silence is in effect.
+    pub(super) is_silent: bool,
 }
 
 impl Orchestration {
@@ -129,7 +133,8 @@ impl Orchestration {
             self.observations.push(Observation::Warning("recovery", why));
         }
         if let Some(every) = every.filter(|_| self.phase < Phase::Checks) {
-            self.run_check(place, false, every, sim);
+            let pause = if self.checks.is_silent { every.max(PAUSE_IN_SILENCE) } else { every };
+            self.run_check(place, false, pause, sim);
         }
         // It is judged again in the end.
         if !is_last && (cannot_tell || ending.is_late) {

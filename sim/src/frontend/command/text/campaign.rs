@@ -256,8 +256,11 @@ impl Page<'_> {
                     format!("; {} more cut off", report.cut_off.len())
                 };
                 let judged = report.survival.judged();
-                let cells = judged
+                let mut cells = judged
                     .map_or_else(String::new, |(judged, all)| format!("; {judged} of {all} cells judged"));
+                if let partly @ 1.. = report.survival.partly_tried() {
+                    cells += &format!(", {partly} of them partly tried");
+                }
                 format!("{drills}, {}{}{}{cells}{cut_off}", report.basis.held(), goals(result), known(result))
             }
             Conclusion::Incomplete | Conclusion::Stale => {

@@ -174,7 +174,8 @@ pub(crate) static TOP_OF_PROGRAMS: LazyLock<Vec<Key>> = LazyLock::new(|| {
          values override it.",
     );
     let usual = TOP.iter().map(|key| Key { required: key.required && key.name != "nodes", ..*key });
-    usual.chain([stack, crate::model::scenario::resumes::KEY]).chain(STACK_TOP.iter().copied()).collect()
+    let of_fuzz = [crate::model::scenario::resumes::KEY, crate::model::scenario::shared_boot::SHARED_UNTIL];
+    usual.chain([stack]).chain(of_fuzz).chain(STACK_TOP.iter().copied()).collect()
 });
 
 pub(super) const fn of(section: Section) -> &'static [Key] {

@@ -45,6 +45,9 @@ pub(super) struct Kind {
     pub(super) failure: Option<Failure>,
     /// The latest `GET` that has succeeded.
     pub(super) repeatable: Option<Arc<[u8]>>,
+    first_read_at: Instant,
+    /// Whether the testbed has sent it again, and has had no reply since.
+    is_repetition_unanswered: bool,
     /// These two describe the time before the first fault.
     usual_successes: u64,
     is_unreliable: bool,
@@ -144,6 +147,10 @@ impl Exchanges {
         let replicas = stack.service_of(server).map_or(&[][..], |service| &service.hosts);
         let is_from_replica = matches!(caller, Caller::Host(host) if replicas.contains(&host));
 
+        if let Some(position) = kind.filter(|_| caller == Caller::Testbed) {
+            self.kinds[position].is_repetition_unanswered = true;
+        }
+
         let repeatable = request.repeatable.clone();
         self.open.insert(key, Open { kind, asked_at: now, caller, is_from_replica, repeatable });
     }
@@ -168,6 +175,8 @@ impl Exchanges {
             answered_at: None,
             failure: None,
             repeatable: None,
+            first_read_at: Instant::ZERO,
+            is_repetition_unanswered: false,
             usual_successes: 0,
             is_unreliable: false,
         });
@@ -210,7 +219,11 @@ impl Exchanges {
             Outcome::Success | Outcome::Rejected => {
                 kind.answered_at = Some(now);
                 kind.failure = None;
+                kind.is_repetition_unanswered &= open.caller != Caller::Testbed;
                 if outcome == Outcome::Success && open.repeatable.is_some() {
+                    if kind.repeatable.is_none() {
+                        kind.first_read_at = now;
+                    }
                     kind.repeatable = open.repeatable;
                 }
                 self.refusals.remove(&kind.listener);
@@ -256,6 +269,8 @@ impl Exchanges {
                     kind: kind.text.clone(),
                     successes: kind.usual_successes,
                     is_read: kind.repeatable.is_some(),
+                    first_read_us: kind.first_read_at.as_micros(),
+                    fails_repetition: kind.is_repetition_unanswered,
                 });
             }
         }

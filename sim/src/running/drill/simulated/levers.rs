@@ -119,6 +119,7 @@ impl<S: System> Levers for Simulated<'_, S> {
         self.settings.lay_over(&action.args);
         self.roles.clear();
         self.await_stopping(step);
+        self.begin_silence(step);
         if crate::model::scenario::stack::Faults::is_fault(action.verb.name) {
             self.first_fault = self.first_fault.or(Some(self.now()));
         }
@@ -126,7 +127,8 @@ impl<S: System> Levers for Simulated<'_, S> {
         self.last_fault = self.now();
     }
 
-    fn ends(&mut self, _step: StepIx, text: &dyn Fn() -> String) {
+    fn ends(&mut self, step: StepIx, text: &dyn Fn() -> String) {
+        self.end_silence(Some(step));
         self.tell(None, EventKind::FaultEnd, text);
     }
 

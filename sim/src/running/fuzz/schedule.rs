@@ -1,0 +1,136 @@
+//! Which seed of a round has which turn of a [pair](super::rota), and in which order a campaign plays those seeds.
+//!
+//! Invariants:
+//! - Any run of consecutive seeds as long as one round has every turn exactly once. The other seeds of a round get mixed drills.
+//! - The length of a round is prime, so a shard, which takes every nth seed, goes through the table too.
+//! - The drills of a pair are numbered in the order of their seeds, so each continues its list of points where the last one ended.
+
+use std::time::Duration;
+
+use super::rota::Pair;
+
+/// Without a dependency, a server is under test, and its bugs often need several kinds of fault. Mixed drills then fill a round up to
+/// this length, or to about half of it.
+const ROUND_FILLED_TO: usize = 37;
+/// Any round has at least one mixed drill for this many pairs.
+const PAIRS_PER_MIXED_DRILL: usize = 4;
+/// The rank of the first mixed drill, and how many ranks lie between two, with a dependency and without.
+const FIRST_MIXED_RANK: u32 = 4;
+const MIXED_STRIDE: [u32; 2] = [4, 2];
+
+/// The drills of a round.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Schedule {
+    /// By the remainder of a seed. `None` is a mixed drill.
+    pairs: Vec<Option<usize>>,
+    has_dependency: bool,
+}
+
+/// One drill of a pair.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Turn {
+    /// The position of the pair.
+    pub(super) pair: usize,
+    /// How many drills of that pair have lower seeds.
+    pub(super) number: u64,
+}
+
+/// A campaign plays the seeds of a round in this order.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Priority {
+    /// Seeds that share a set-up stay together.
+    pub(super) setup: u64,
+    pub(super) rank: u32,
+    /// A snapshot of an aged system can only move forward.
+    pub(super) age: Duration,
+}
+
+impl Schedule {
+    /// `pairs` are those that the file allows.
+    pub(super) fn new(pairs: &[Pair]) -> Self {
+        let turns: Vec<u64> = pairs.iter().map(|pair| pair.pace.turns).collect();
+        Self::of_turns(&turns, pairs.iter().any(|pair| pair.is_of_dependency))
+    }
+
+    fn of_turns(turns: &[u64], has_dependency: bool) -> Self {
+        let each_turn = turns.iter().enumerate().flat_map(|(pair, turns)| (0..*turns).map(move |_| pair));
+        let each_turn: Vec<usize> = each_turn.collect();
+
+        let filled = if has_dependency { 0 } else { ROUND_FILLED_TO.min(turns.len() * 2) };
+        let length = prime_from(filled.max(each_turn.len() + turns.len().div_ceil(PAIRS_PER_MIXED_DRILL)));
+        let pair_of = |seed| turn(seed, each_turn.len(), length).map(|index| each_turn[index]);
+        Self { pairs: (0..length).map(pair_of).collect(), has_dependency }
+    }
+
+    /// How many consecutive seeds make a round.
+    pub(crate) const fn length(&self) -> u64 {
+        self.pairs.len() as u64
+    }
+
+    /// The seeds of a round up to this one, and this one last.
+    fn so_far(&self, seed: u64) -> &[Option<usize>] {
+        &self.pairs[..=usize::try_from(seed % self.length()).expect("it is less than a length")]
+    }
+
+    /// `None` for a mixed drill.
+    pub(super) fn turn(&self, seed: u64) -> Option<Turn> {
+        let (own, earlier) = self.so_far(seed).split_last()?;
+        let turns_in = |seeds: &[Option<usize>]| seeds.iter().filter(|pair| *pair == own).count() as u64;
+
+        Some(Turn { pair: (*own)?, number: seed / self.length() * turns_in(&self.pairs) + turns_in(earlier) })
+    }
+
+    /// The rank of a mixed drill among those of the situations.
+    pub(super) fn mixed_rank(&self, seed: u64) -> u32 {
+        let earlier = self.so_far(seed).iter().filter(|pair| pair.is_none()).skip(1);
+        let stride = MIXED_STRIDE[usize::from(!self.has_dependency)];
+        earlier.fold(FIRST_MIXED_RANK, |rank, _| rank + stride)
+    }
+}
+
+pub(super) fn prime_from(least: usize) -> u64 {
+    let is_prime = |number: &u64| (2..=number.isqrt()).all(|divisor| !number.is_multiple_of(divisor));
+    (least.max(2) as u64..).find(is_prime).expect("there is always a larger prime")
+}
+
+/// The index of the turn that a seed has, or `None` for a mixed drill.
+pub(super) fn turn(seed: u64, turns: usize, length: u64) -> Option<usize> {
+    // A stride near the golden section keeps similar rows apart, so that even a few seeds see several kinds of fault.
+    let stride = (length * 382).div_ceil(1_000);
+    usize::try_from(seed % length * stride % length).ok().filter(|index| *index < turns)
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::Schedule;
+
+    proptest! {
+        #[test]
+        fn a_round_has_each_turn_once_from_any_seed_and_in_any_shard(
+            turns in prop::collection::vec(1..4_u64, 0..60),
+            first in 0..u64::MAX / 2,
+            shards in 1..20_u64,
+            has_dependency: bool,
+        ) {
+            let schedule = Schedule::of_turns(&turns, has_dependency);
+            let length = schedule.length();
+            prop_assume!(shards % length != 0);
+
+            let mut tried = vec![0; turns.len()];
+            (0..length).filter_map(|place| schedule.turn(first + place * shards)).for_each(|turn| tried[turn.pair] += 1);
+            prop_assert_eq!(&tried, &turns);
+            prop_assert!((length - turns.iter().sum::<u64>()) * 4 >= turns.len() as u64, "a mixed drill for four pairs");
+        }
+
+        #[test]
+        fn the_drills_of_a_pair_have_consecutive_numbers(turns in prop::collection::vec(1..4_u64, 1..20), first in 0..u64::MAX / 2) {
+            let schedule = Schedule::of_turns(&turns, true);
+            let all = (first..first + 3 * schedule.length()).filter_map(|seed| schedule.turn(seed));
+            let numbers: Vec<u64> = all.filter(|turn| turn.pair == 0).map(|turn| turn.number).collect();
+
+            prop_assert_eq!(&numbers, &Vec::from_iter(numbers[0]..numbers[0] + 3 * turns[0]));
+        }
+    }
+}
