@@ -18,6 +18,7 @@ mod images;
 mod language;
 mod look;
 mod machine;
+mod points;
 mod pool;
 mod ready_made;
 mod resumes;

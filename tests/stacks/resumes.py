@@ -23,6 +23,8 @@ def ask(host, method, path):
 def listen(answer):
     class Handler(http.server.BaseHTTPRequestHandler):
         def reply(self):
+            if "picky" in DEFECTS and self.client_address[0].startswith("10.255."):
+                return
             self.send_response(answer(self.command, self.path) if "X-Token" in self.headers else 500)
             self.send_header("Content-Length", "0")
             self.end_headers()

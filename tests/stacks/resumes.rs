@@ -170,3 +170,16 @@ fn the_keys_of_resumes_are_services_with_ports() {
         assert_has(&errors.into(), problem);
     }
 }
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn a_server_that_ignores_the_repeated_get_even_without_faults_is_not_blamed() {
+    if has_python() {
+        let stack = shop("store", "app picky", "browse", SOON);
+        let report = stack.json("fuzz stack.toml --faults reset --seeds 0..3 --shrink-for 0s", 0);
+        assert_eq!(report["totals"]["seeds"], 3);
+
+        // With the request in `[resumes]`, it would be.
+        after_a_crash("store", "app picky", "browse", 3);
+    }
+}

@@ -151,13 +151,11 @@ pub(crate) fn story<S: Driver>(
     fields.extend(cause.map(|cause| ("cause".to_owned(), json!(cause))));
     let (wanted, seed) = (Wanted::of(&scenario, record).filter(|_| record.void.is_none()), record.seed);
     let other_seeds = if is_worth_other_seeds(&scenario, record) { OTHER_SEEDS } else { 0 };
-    let more = move |stop: &Stop| {
-        let takes = wanted
-            .map(|wanted| what_it_takes(&pool, &scenario, &restarts, (&wanted, seed), other_seeds, stop));
-        (
-            takes.as_ref().map(Takes::told).unwrap_or_default(),
-            Map::from_iter([("takes".to_owned(), json!(takes))]),
-        )
+    let more = move |stop: &Stop, show: &mut dyn FnMut(&str)| {
+        let takes = wanted.map(|wanted| {
+            what_it_takes(&pool, &scenario, &restarts, (&wanted, seed), other_seeds, stop, show)
+        });
+        Map::from_iter([("takes".to_owned(), json!(takes))])
     };
     Story { text, has_reasons: false, fields, more: Some(Box::new(more)), second_digest }
 }
@@ -366,6 +364,7 @@ fn in_vain(scenario: &DrillSpec, ix: usize) -> Option<DrillSpec> {
 }
 
 /// Plays the drill without each of its steps, and with other seeds.
+/// Gives each line of its text to `show` as soon as that is known.
 fn what_it_takes<S: Driver>(
     pool: &Pool<S>,
     scenario: &DrillSpec,
@@ -373,7 +372,9 @@ fn what_it_takes<S: Driver>(
     (wanted, seed): (&Wanted, u64),
     other_seeds: usize,
     stop: &Stop,
+    show: &mut dyn FnMut(&str),
 ) -> Takes {
+    show("\n  What the failure needs\n");
     let mut runs = Lookahead::new(pool, stop);
     let without_step =
         |ix| RunRequest::new(restarts.without(scenario, &BTreeSet::from([ix])).with_seed(seed));
@@ -395,7 +396,14 @@ fn what_it_takes<S: Driver>(
         if stop.is_due() {
             break;
         }
-        steps.push(Needed { step: describe::step(scenario, step), without });
+        let step = describe::step(scenario, step);
+        let comes = match without {
+            Without::Fails => "it still fails",
+            Without::FailsLater => "it still fails, if the next step waits for this moment",
+            Without::Passes => "this failure does not occur",
+        };
+        show(&format!("    without {step}: {comes}\n"));
+        steps.push(Needed { step, without });
     }
 
     // Only neighbouring seeds share a set-up.
@@ -412,27 +420,12 @@ fn what_it_takes<S: Driver>(
         takes.other_seeds += 1;
         takes.other_seeds_that_fail += usize::from(wanted.is(&request.scenario, &record));
     }
-    takes
-}
 
-impl Takes {
-    fn told(&self) -> String {
-        let mut text = "\n  What the failure needs\n".to_owned();
-        // Writing to a string never fails.
-        for Needed { step, without } in &self.steps {
-            let comes = match without {
-                Without::Fails => "it still fails",
-                Without::FailsLater => "it still fails, if the next step waits for this moment",
-                Without::Passes => "this failure does not occur",
-            };
-            let _ = writeln!(text, "    without {step}: {comes}");
-        }
-        let (seeds, same) = (counted(self.other_seeds, "other seed"), self.other_seeds_that_fail);
-        if self.other_seeds > 0 {
-            let _ = writeln!(text, "    with {seeds}: the same failure in {same}");
-        }
-        text
+    if takes.other_seeds > 0 {
+        let seeds = counted(takes.other_seeds, "other seed");
+        show(&format!("    with {seeds}: the same failure in {}\n", takes.other_seeds_that_fail));
     }
+    takes
 }
 
 /// What the page shows of a diagnosis and of its run.

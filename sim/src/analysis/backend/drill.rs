@@ -189,7 +189,8 @@ pub struct Story {
     pub second_digest: Option<u64>,
 }
 
-type More = Box<dyn FnOnce(&Stop) -> (String, Map<String, Value>)>;
+/// It hands over its text piece by piece, and returns its fields.
+type More = Box<dyn FnOnce(&Stop, &mut dyn FnMut(&str)) -> Map<String, Value>>;
 
 /// A search for a smaller drill.
 pub struct Shrink<'a> {

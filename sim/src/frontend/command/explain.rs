@@ -39,9 +39,31 @@ fn tell(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
         let advice = "`run --verbose` shows every line of our cluster";
         return Err(format!("--on, --from and --until are for programs and state machines; {advice}").into());
     }
+    let cells = terminal::cells();
+
+    // The story of programs takes several more runs. It continues from this one, which the pool remembers.
+    let mut shown = None;
+    if args.format != StoryFormat::Json && case.drill.inspected().is_some() {
+        let first = Play { story: true, trace: true, record: false, may_reuse: true, ..how.clone() };
+        let played = context.play(&case, "explain", &first, false)?;
+
+        write!(
+            context.out,
+            "{}{}",
+            text::header(&played, cells),
+            Page { played: &played, detail: Detail::Reasons, cells }
+        )?;
+        context.out.flush()?;
+        shown = Some(played);
+    }
+    let is_shown = shown.is_some();
+
     let began = crate::running::stop::now();
     let (outcome, story) = context.guarded(&case, "explain", &how, || case.drill.explain(&how))?;
-    let played = context.played(&case, "explain", outcome, None, began.elapsed())?;
+    let played = match shown {
+        Some(played) => played,
+        None => context.played(&case, "explain", outcome, None, began.elapsed())?,
+    };
 
     if case.backend.is_foreign() && story.second_digest != Some(played.outcome.record.digest) {
         context.play_steady(&case, "explain", &Play { story: false, may_reuse: true, ..how.clone() })?;
@@ -65,13 +87,17 @@ fn tell(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
         document.as_object_mut().map(|fields| fields.remove("real_us"));
         debug_assert!(!story.fields.contains_key("verdict"), "a story has no verdict of its own");
         json::extend(&mut document, Value::Object(story.fields));
-        story.more.into_iter().for_each(|more| json::extend(&mut document, Value::Object(more(stop).1)));
+        story
+            .more
+            .into_iter()
+            .for_each(|more| json::extend(&mut document, Value::Object(more(stop, &mut |_| {}))));
         writeln!(out, "{document}")?;
         return end(context, &played);
     }
-    let cells = terminal::cells();
-    write!(out, "{}", text::header(&played, cells))?;
-    if !story.has_reasons {
+    if !is_shown {
+        write!(out, "{}", text::header(&played, cells))?;
+    }
+    if !story.has_reasons && !is_shown {
         write!(out, "{}", Page { played: &played, detail: Detail::Reasons, cells })?;
     }
     // What comes next takes many runs, and there is something to read meanwhile.
@@ -80,7 +106,15 @@ fn tell(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
         write!(out, "{}", Page { played: &played, detail: Detail::Conclusion, cells })?;
     }
     out.flush()?;
-    story.more.into_iter().try_for_each(|more| write!(out, "{}", more(stop).0))?;
+    if let Some(more) = story.more {
+        let mut written = Ok(());
+        more(stop, &mut |text| {
+            if written.is_ok() {
+                written = write!(out, "{text}").and_then(|()| out.flush());
+            }
+        });
+        written?;
+    }
     let has_failed = played.exit() != Exit::Pass && case.recorded.is_none();
     let next = if has_failed && !super::called::is_test() && case.drill.inspected().is_some() {
         "This reproduces it. Replace `run` with `report` for a page, with `look` for a shell or a core file, or with \

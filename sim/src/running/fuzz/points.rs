@@ -59,7 +59,7 @@ impl<'a> Work<'a, '_> {
         match concern {
             Concern::Requests => self.requests_received(),
             Concern::Replies => self.replies(),
-            Concern::Steps if self.is_dependency => self.outline(4),
+            Concern::Steps if self.is_dependency => self.outline(3),
             Concern::Steps => self.steps(),
             Concern::Gaps if self.is_dependency => self.outline(2),
             Concern::Gaps => self.gaps().into_iter().chain(self.in_request()).collect(),
@@ -192,21 +192,17 @@ impl<'a> Work<'a, '_> {
         own.or_else(|| self.busiest_exchange(|routine| self.is_received(routine))).or_else(busiest_call)
     }
 
-    /// At most this many points: idle, in a request, in a sync, and with a reply that has not left.
+    /// At most this many points: idle, in a request, and with a reply that has not left.
     fn outline(self, most: usize) -> Vec<WorkPoint<'a>> {
         let idle = self
             .gaps()
             .into_iter()
             .max_by_key(|point| point.gap.map(|gap| gap.length.as_micros() * u128::from(gap.count)));
-        let sync = self
-            .calls(|operation| operation == Operation::Sync)
-            .into_iter()
-            .max_by_key(|point| point.count());
         let reply = self.busiest_exchange(|routine| {
             routine.operation == Operation::Reply && self.hosts.contains(&routine.host)
         });
 
-        [idle, self.in_request(), sync, reply].into_iter().flatten().take(most).collect()
+        [idle, self.in_request(), reply].into_iter().flatten().take(most).collect()
     }
 
     /// Every point, with the sorts spread evenly over the list, so that each drill gets some of each.

@@ -166,7 +166,7 @@ fn mixed(aim: &mut Aim<'_>, pairs: &[Pair], is_aimed: bool) -> Vec<Episode> {
         .collect();
     if let Some(pair) = aim.draw.weighted(&candidates) {
         let number = aim.draw.between((0, u32::MAX.into()));
-        let mut marks = aim.marks(pair, pair.situation.strikes.min(MIXED_STRIKES_MAX), number);
+        let mut marks = aim.marks(pair, pair.pace.strikes.min(MIXED_STRIKES_MAX), number);
         // No cell counts these points, so any replica or role may get the fault.
         marks.iter_mut().for_each(|mark| mark.is_repeated = true);
 

@@ -15,6 +15,9 @@ use crate::model::ordering::OrderByKey;
 use crate::model::scenario::stack::{Section, Service};
 use crate::model::scenario::{Dialect, DrillSpec, FuzzOptions, Operation, Purpose, ServiceCall, Verb};
 
+/// How often a drill takes a dependency down. The start of a server can cost more than all the rest of a drill.
+const DEPENDENCY_RESTARTS: u32 = 3;
+
 /// A service and a situation that concerns it.
 pub(crate) struct Pair {
     pub(crate) service: String,
@@ -221,7 +224,7 @@ impl<'a> Rota<'a> {
             _ => None,
         };
         let points = points_of(&hosts);
-        let pace = self.pace(situation, &hosts, points);
+        let pace = self.pace(situation, &hosts, points, is_of_dependency);
 
         let mut volume_sharers = if situation.replicas == Replicas::Machine {
             self.volume_sharers(group).to_vec()
@@ -263,13 +266,16 @@ impl<'a> Rota<'a> {
         Work { survey, stack: self.like.stack.as_ref(), hosts, is_dependency }.points(concern).len()
     }
 
-    fn pace(self, situation: &Situation, hosts: &[HostIx], points: usize) -> Pace {
+    fn pace(self, situation: &Situation, hosts: &[HostIx], points: usize, is_dependency: bool) -> Pace {
         // A few requests, or a drill of a fixed length, leave no room for more strikes than usual.
         let has_short_work = self.survey.is_some_and(|survey| survey.activity_of(hosts).short_work.is_some());
-        let most = if has_short_work || !self.like.may_run_longer {
-            situation.strikes
-        } else {
+        let has_room = !has_short_work && self.like.may_run_longer;
+        let most = if is_dependency && situation.course == Course::AgainInRecovery {
+            DEPENDENCY_RESTARTS
+        } else if has_room {
             situation.strikes.max(situation.strikes_max)
+        } else {
+            situation.strikes
         };
         let most = self
             .tuning

@@ -13,9 +13,9 @@ use super::rota::Pair;
 /// this length, or to about half of it.
 const ROUND_FILLED_TO: usize = 37;
 /// Any round has at least one mixed drill for this many pairs.
-const PAIRS_PER_MIXED_DRILL: usize = 4;
+const PAIRS_PER_MIXED_DRILL: usize = 6;
 /// The rank of the first mixed drill, and how many ranks lie between two, with a dependency and without.
-const FIRST_MIXED_RANK: u32 = 4;
+const FIRST_MIXED_RANK: u32 = 6;
 const MIXED_STRIDE: [u32; 2] = [4, 2];
 
 /// The drills of a round.
@@ -121,7 +121,7 @@ mod tests {
             let mut tried = vec![0; turns.len()];
             (0..length).filter_map(|place| schedule.turn(first + place * shards)).for_each(|turn| tried[turn.pair] += 1);
             prop_assert_eq!(&tried, &turns);
-            prop_assert!((length - turns.iter().sum::<u64>()) * 4 >= turns.len() as u64, "a mixed drill for four pairs");
+            prop_assert!((length - turns.iter().sum::<u64>()) * 6 >= turns.len() as u64, "a mixed drill for six pairs");
         }
 
         #[test]

@@ -132,7 +132,7 @@ pub(super) enum Replicas {
 pub(super) enum Course {
     /// While the service works.
     AtWork,
-    /// The same, and every second time once more while it recovers.
+    /// The same. A service under test is sometimes struck once more while it recovers.
     AgainInRecovery,
     /// While it works. A power loss then shows what reached the disk.
     ThenPowerLoss,
@@ -534,14 +534,14 @@ pub(super) const SITUATIONS: &[Situation] = &[
 /// The situations that have found the most bugs for their cost. The rest follow in the order of the table.
 const BY_YIELD: &[&str] = &[
     "lost reply",
-    POWER_LOSS,
-    "crash",
-    POWER_LOSS_WHEN_AGED,
+    "broken reconnect",
     "long outage",
     "long silence",
-    "deploy",
-    "broken reconnect",
+    POWER_LOSS,
+    POWER_LOSS_WHEN_AGED,
     "lost request",
+    "crash",
+    "deploy",
     "long pause",
     "outage while idle",
     "split message",

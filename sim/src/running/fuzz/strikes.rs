@@ -139,7 +139,7 @@ impl<'a> Aim<'a> {
         let mut start = self.at_point(slot);
         let target = self.victim(pair, &mut start, slot, round);
 
-        let comes_again = comes_again(course, slot);
+        let comes_again = comes_again(pair, slot);
         let lasts = if comes_again { slot.lasts.min(BEFORE_SUPERVISOR) } else { slot.lasts };
         self.fault(strike, pair, start, target.clone(), lasts);
 
@@ -167,9 +167,7 @@ impl<'a> Aim<'a> {
         let host = match pair.situation.replicas {
             Replicas::All => return Target::Hosts(pair.hosts.clone()),
             Replicas::One => return Target::Hosts(vec![in_turn(round)]),
-            Replicas::Machine
-                if !pair.volume_sharers.is_empty() && !comes_again(pair.situation.course, slot) =>
-            {
+            Replicas::Machine if !pair.volume_sharers.is_empty() && !comes_again(pair, slot) => {
                 let mut hosts = [&pair.hosts[..], &pair.volume_sharers].concat();
                 hosts.sort_unstable();
                 hosts.dedup();
@@ -182,7 +180,7 @@ impl<'a> Aim<'a> {
 
         // The steps that follow have to name the same hosts.
         let course = pair.situation.course;
-        let needs_names = comes_again(course, slot) || ends_in_power_loss(course, slot);
+        let needs_names = comes_again(pair, slot) || ends_in_power_loss(course, slot);
         let mut roles = self.roles(pair.verb);
         roles.retain(|role| role.hosts.iter().all(|host| pair.hosts.contains(host)));
         let watched = if let Start::AfterEvent(trigger, _) = start { trigger.hosts() } else { Vec::new() };
@@ -369,8 +367,9 @@ impl<'a> Aim<'a> {
     }
 }
 
-fn comes_again(course: Course, slot: Slot<'_>) -> bool {
-    course == Course::AgainInRecovery && slot.index % 2 == 1
+/// The recovery of a dependency is not under test.
+fn comes_again(pair: &Pair, slot: Slot<'_>) -> bool {
+    pair.situation.course == Course::AgainInRecovery && !pair.is_of_dependency && [1, 3].contains(&slot.index)
 }
 
 /// A restart would hide what the fault did to the program's memory, so the first of several strikes has none.

@@ -1,0 +1,151 @@
+"""Programs whose defects show at one point of their work. The first argument names the function to run, and `broken` plants its defect."""
+
+import itertools
+import os
+import socket
+import socketserver
+import sys
+import time
+
+IS_BROKEN = "broken" in sys.argv
+TABLES = ["users", "items", "stock", "prices", "taxes", "baskets", "coupons"]
+
+
+def mark(name):
+    open(name, "w").close()
+    os.sync()
+
+
+def listen(answer):
+    class Handler(socketserver.StreamRequestHandler):
+        def handle(self):
+            for line in self.rfile:
+                self.wfile.write(answer(line.decode().strip()).encode() + b"\n")
+
+    class Server(socketserver.ThreadingTCPServer):
+        allow_reuse_address = True
+
+        def handle_error(self, *_):
+            pass
+
+    Server(("", 7000), Handler).serve_forever()
+
+
+class Connection:
+    def __init__(self, host, timeout=1):
+        self.address, self.timeout, self.socket = (host, 7000), timeout, None
+
+    def ask(self, line):
+        try:
+            self.socket = self.socket or socket.create_connection(self.address, self.timeout)
+            self.socket.sendall(line.encode() + b"\n")
+            reply = self.socket.recv(1 << 16).decode().strip()
+        except OSError:
+            reply = ""
+        if not reply:
+            self.socket = None
+        return reply
+
+
+def is_over():
+    return os.path.exists("/run/drill-over")
+
+
+def store():
+    rows = []
+
+    def answer(line):
+        if line.startswith("INSERT"):
+            rows.extend(line.split()[1:])
+        return " ".join(["rows", *rows]) if line == "DUMP" else "ok"
+
+    listen(answer)
+
+
+def visits():
+    """A visit has 16 requests. Without a transaction, the loss of one of them leaves an order without its line."""
+    db = Connection("db")
+    reads = [f"SELECT {column} FROM {table}" for table in TABLES for column in ("name", "count")]
+    for number in itertools.count():
+        rows = [f"order{number}", f"line{number}"]
+        writes = [f"INSERT {row}" for row in rows] if IS_BROKEN else [f"INSERT {' '.join(rows)}", "COMMIT"]
+        for line in reads[:9] + writes + reads[9:]:
+            if not db.ask(line):
+                break
+            time.sleep(0.05)
+        if is_over():
+            return
+        time.sleep(0.5)
+
+
+def audit():
+    rows = Connection("db").ask("DUMP").split()
+    orders = [row for row in rows if row.startswith("order")]
+    sys.exit(not orders or any(order.replace("order", "line") not in rows for order in orders))
+
+
+def job():
+    """Holds a lease for the second that its job takes, and then rests for longer."""
+    db = Connection("db")
+    while True:
+        if db.ask("LEASE"):
+            began = time.monotonic()
+            time.sleep(1)
+            if time.monotonic() - began > 30:
+                mark("broken")
+            db.ask("LEASE")
+        time.sleep(4)
+
+
+def timer():
+    while True:
+        time.sleep(0.2)
+        if abs(time.monotonic() - time.monotonic()) > 0.5:
+            mark("broken")
+
+
+def journal():
+    """Syncs each request, and compacts its journal after 200 of them. If broken, it does so in place."""
+    if os.path.exists("compacting") and IS_BROKEN:
+        mark("broken")
+    log = os.open("journal", os.O_CREAT | os.O_WRONLY | os.O_APPEND)
+
+    def answer(_line):
+        os.write(log, b"x")
+        os.fsync(log)
+        if os.fstat(log).st_size == 200:
+            mark("compacting")
+            os.remove("compacting")
+            os.sync()
+        return "ok"
+
+    listen(answer)
+
+
+def relay():
+    """Gives up its database after five silent minutes: for ever if broken, and otherwise by an exit."""
+    db = Connection("db")
+    heard = time.monotonic()
+    has_given_up = False
+
+    def answer(line):
+        nonlocal heard, has_given_up
+        if has_given_up:
+            time.sleep(10_000)
+        if db.ask(line):
+            heard = time.monotonic()
+        elif time.monotonic() - heard > 300:
+            has_given_up = IS_BROKEN or os._exit(1)
+        return "ok"
+
+    listen(answer)
+
+
+def load():
+    app = Connection("app", timeout=2)
+    while not is_over():
+        app.ask("PING")
+        time.sleep(0.5)
+
+
+globals()[sys.argv[1]]()

@@ -1,0 +1,230 @@
+//! Campaigns go through the points of each service, age it, and leave its dependencies silent for long.
+
+use serde_json::Value;
+
+use super::situations::{cells, edited};
+use super::{Stack, assert_has, has_python, lines};
+
+const PYTHON: &str = "python3 -S points.py";
+const NOT_BROKEN: &str = "[[check]]\nname = 'sound'\non = 'app'\nafter_recovery = 'test ! -e broken'\n";
+
+/// `PYTHON` in the text stands for the interpreter and `points.py`. The file has no `time_limit`.
+fn stack(text: &str) -> Stack {
+    let stack = Stack::new(&text.replace("PYTHON", PYTHON)).with("points.py", include_str!("points.py"));
+    edited(stack, "time_limit = '5s'", "")
+}
+
+fn with_db(text: &str) -> Stack {
+    stack(&format!("[service.db]\nprogram = 'PYTHON store'\nready.port = 7000\ndependency = true\n{text}"))
+}
+
+fn visits(defect: &str) -> Stack {
+    with_db(&format!(
+        "[client.user]\nprogram = 'PYTHON visits {defect}'\n[[check]]\nname = 'whole'\nafter_recovery = 'PYTHON audit'\n"
+    ))
+}
+
+fn journal(defect: &str, fuzz: &str) -> Stack {
+    stack(&format!(
+        "[service.app]\nprogram = 'PYTHON journal {defect}'\nready.port = 7000\nrestart = 'on-failure'\n\
+         [client.user]\nprogram = 'PYTHON load'\n{NOT_BROKEN}[fuzz]\nfaults = ['crash']\n{fuzz}"
+    ))
+}
+
+fn fuzz(stack: &Stack, options: &str, exit_code: i32) -> Value {
+    stack.json(&format!("fuzz stack.toml --shrink-for 0s {options}"), exit_code)
+}
+
+fn cell<'a>(report: &'a Value, service: &str, situation: &str) -> &'a Value {
+    let mut all = report["survival"]["cells"].as_array().unwrap().iter();
+    all.find(|cell| cell["service"] == service && cell["situation"] == situation).unwrap()
+}
+
+#[test]
+fn a_reset_at_a_request_loses_the_request_and_one_at_its_reply_loses_only_the_reply() {
+    if !has_python() {
+        return;
+    }
+
+    let outcome = |call: &str| {
+        let server = "import socket
+listener = socket.create_server(('', 80))
+while client := listener.accept()[0]:
+    try:
+        print('served', client.recv(999).split()[1].decode(), flush=True)
+        client.send(b'HTTP/1.0 200 OK\\r\\n\\r\\n')
+    except OSError:
+        pass
+    client.close()";
+        let client = "import socket
+for path in 'first', 'second', 'third':
+    with socket.create_connection(('db', 80)) as db:
+        db.send(b'PUT /%s HTTP/1.0\\r\\n\\r\\n' % path.encode())
+        try:
+            print('told', path, db.recv(999).split()[1].decode(), flush=True)
+        except OSError:
+            pass";
+        let stack = Stack::new(&format!(
+            "service.db = {{ program = 'python3 -S db.py', ready.port = 80 }}\nclient.user.program = 'python3 -S user.py'\n\
+             step = [{{ when = {{ call = '{call}', kind = 'PUT /second' }}, reset = 'db' }}]"
+        ));
+        let run = stack.with("db.py", server).with("user.py", client).run(0);
+        ["served /second", "told second", "told first", "told third"].map(|part| lines(&run, part).len())
+    };
+
+    assert_eq!(outcome("request"), [0, 0, 1, 1]);
+    assert_eq!(outcome("reply"), [1, 0, 1, 1]);
+}
+
+#[test]
+fn keys_that_do_not_fit_a_breakpoint_are_refused() {
+    for (when, error) in [
+        ("call = 'sync', kind = 'GET /'", "`kind` does not go with `sync`"),
+        ("call = 'reply', kind = 'GET /', place = 7", "`place` does not go with `kind`"),
+        ("call = 'send', follows = 'read'", "`follows` does not go with `send`"),
+        ("call = 'send', gap_min = '2s', gap_max = '1s'", "`gap_max` is less than `gap_min`"),
+    ] {
+        let stack = Stack::new(&format!(
+            "service.db.program = 'true'\nstep = [{{ when = {{ {when} }}, kill = 'db' }}]"
+        ));
+        let (code, _, err) = stack.call("run stack.toml");
+        assert!(code == 2 && err.contains(error), "{when}: {err}");
+    }
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn one_round_loses_each_request_and_each_reply_of_a_visit() {
+    if !has_python() {
+        return;
+    }
+
+    let broken = fuzz(&visits("broken"), "--faults reset --seeds 300..305", 1);
+    assert_eq!(cells(&broken, "failed"), ["db lost request", "db lost reply"]);
+
+    let correct = fuzz(&visits(""), "--faults reset --seeds 300..305", 0);
+    let lost_reply = cell(&correct, "db", "lost reply");
+    assert_eq!(lost_reply["points"], 16);
+    assert_eq!(lost_reply["tried_points"].as_array().unwrap().len(), 16);
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn a_cell_is_partly_tried_until_later_rounds_or_other_shards_have_had_its_other_points() {
+    if !has_python() {
+        return;
+    }
+
+    // With four strikes in a drill and two drills in a round, it takes two rounds of seven seeds.
+    let stack = edited(
+        visits(""),
+        "[[check]]",
+        "[fuzz]\nfaults = ['reset']\nintensity = 4\ntargets = ['db']\n[[check]]",
+    );
+    let stack = edited(stack, "dependency = true", "dependency = true\ndisposable = true");
+    let first = fuzz(&stack, "--seeds 40..47", 0);
+    let lost_reply = cell(&first, "db", "lost reply");
+    assert_eq!(
+        [&first["survival"]["round"], &lost_reply["survived"], &lost_reply["partly_tried"]],
+        [7, 0, 2]
+    );
+
+    let stack = stack.with("first.json", &first.to_string());
+    let (_, text, _) = stack.call("merge first.json");
+    assert!(
+        text.contains("partly tried, 8 of 16 points") && text.contains("2 of them partly tried"),
+        "{text}"
+    );
+
+    let [one, two] =
+        [1, 2].map(|shard| fuzz(&stack, &format!("--seeds 40..54 --shard {shard}/2"), 0).to_string());
+    let merged = stack.with("1.json", &one).with("2.json", &two).json("merge 1.json 2.json", 0);
+    let lost_reply = cell(&merged, "db", "lost reply");
+    assert_eq!(
+        [&lost_reply["survived"], &lost_reply["partly_tried"], &lost_reply["inconclusive"]],
+        [4, 0, 0]
+    );
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn a_pause_lands_in_a_short_job_and_between_two_readings_of_the_clock() {
+    if !has_python() {
+        return;
+    }
+
+    let job = with_db(&format!(
+        "faults = []\n[service.app]\nprogram = 'PYTHON job'\ndepends_on = ['db']\n{NOT_BROKEN}"
+    ));
+    assert_eq!(cells(&fuzz(&job, "--faults pause --seeds 500..505", 1), "failed"), ["app long pause"]);
+
+    let timer = stack(&format!("[service.app]\nprogram = 'PYTHON timer'\n{NOT_BROKEN}"));
+    assert_eq!(cell(&fuzz(&timer, "--faults pause --seeds 500..505", 1), "app", "brief stall")["failed"], 1);
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn an_aged_system_is_crashed_in_its_first_compaction_and_the_drill_replays_without_a_snapshot() {
+    if !has_python() {
+        return;
+    }
+
+    let stack = journal("broken", "");
+    let report = fuzz(&stack, "--seeds 700..707", 1);
+    assert_eq!(cells(&report, "failed"), ["app crash when aged"]);
+    assert_eq!(report["survival"]["age"]["ran_us"], 300_000_000);
+
+    let name = cell(&report, "app", "crash when aged")["example"]["kept"]["name"].as_str().unwrap();
+    assert_has(&stack.read(&format!("findings/{name}.toml")).into(), "shared_until = ");
+    // The first run continues from a snapshot, and the second starts from the set-up.
+    stack.json(&format!("replay findings/{name}.json"), 1);
+
+    fuzz(&journal("", ""), "--seeds 700..707", 0);
+    let young = fuzz(&journal("broken", "age = '70s'"), "--seeds 700..707", 0);
+    assert_eq!(young["survival"]["age"]["ran_us"], 70_000_000);
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn an_exit_during_a_long_silence_is_a_warning_and_a_service_that_stays_silent_fails() {
+    if !has_python() {
+        return;
+    }
+
+    let relay = |defect: &str| {
+        with_db(&format!(
+            "[service.app]\nprogram = 'PYTHON relay {defect}'\nready.port = 7000\ndepends_on = ['db']\nfaults = []\n\
+             [client.user]\nprogram = 'PYTHON load'\n[liveness]\nsettle_within = '20s'\n"
+        ))
+    };
+
+    let exits = fuzz(&relay(""), "--faults isolate --seeds 900..903", 0);
+    assert_eq!(cells(&exits, "with_exit"), ["db long silence"]);
+    assert_has(&exits["basis"], "the rule `long_silence` excuses that");
+
+    assert_eq!(
+        cells(&fuzz(&relay("broken"), "--faults isolate --seeds 900..903", 3), "failed"),
+        ["db long silence"]
+    );
+
+    // A file without `[resumes]` keeps its verdict.
+    let scripted =
+        edited(relay(""), "[liveness]", "[[step]]\nat = '1s'\nisolate = 'db'\nfor = '11m'\n[liveness]");
+    assert_has(
+        &edited(scripted, "about = '-'", "about = '-'\ntime_limit = '12m'").run(1)["violation"],
+        "stays_up",
+    );
+}
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn a_round_begins_with_the_situations_that_find_most() {
+    if has_python() {
+        for first in [1_100, 1_107] {
+            let report =
+                fuzz(&visits("broken"), &format!("--fail-fast --jobs 1 --seeds {first}..{}", first + 100), 1);
+            assert_eq!(report["totals"]["seeds"], 1);
+            assert_eq!(cells(&report, "failed"), ["db lost reply"]);
+        }
+    }
+}
