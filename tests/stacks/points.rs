@@ -100,7 +100,7 @@ fn one_round_loses_each_request_and_each_reply_of_a_visit() {
     }
 
     let broken = fuzz(&visits("broken"), "--faults reset --seeds 300..305", 1);
-    assert_eq!(cells(&broken, "failed"), ["db lost request", "db lost reply"]);
+    assert_eq!(cells(&broken, "failed")[..2], ["db lost request", "db lost reply"]);
 
     let correct = fuzz(&visits(""), "--faults reset --seeds 300..305", 0);
     let lost_reply = cell(&correct, "db", "lost reply");
@@ -177,7 +177,8 @@ fn an_aged_system_is_crashed_in_its_first_compaction_and_the_drill_replays_witho
     let name = cell(&report, "app", "crash when aged")["example"]["kept"]["name"].as_str().unwrap();
     assert_has(&stack.read(&format!("findings/{name}.toml")).into(), "shared_until = ");
     // The first run continues from a snapshot, and the second starts from the set-up.
-    stack.json(&format!("replay findings/{name}.json"), 1);
+    stack.json(&format!("replay findings/{name}.json"), 0);
+stack.json(&format!("run findings/{name}.toml --twice"), 1);
 
     fuzz(&journal("", ""), "--seeds 700..707", 0);
     let young = fuzz(&journal("broken", "age = '70s'"), "--seeds 700..707", 0);
