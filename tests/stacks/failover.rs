@@ -28,7 +28,7 @@ fn a_campaign_leaves_members_down_and_the_load_balancer_avoids_them() {
         "replicas = 2\nmay_lose = 1\n[client.user]\n[[check]]\nname = 'serves'\nafter_recovery = '{PYTHON} probe db'"
     ));
     // Only the check asks, so no fault meets any work.
-assert_eq!(cells(&campaign(&stack, "kill", 11, 0), "not_judged").len(), 4);
+    assert_eq!(cells(&campaign(&stack, "kill", 11, 0), "not_judged").len(), 4);
 
     let stack = edited(stack, "probe db", "probe db-0");
     let report = stack.json("fuzz stack.toml --faults kill --seeds 0..11", 1);

@@ -178,7 +178,12 @@ fn an_aged_system_is_crashed_in_its_first_compaction_and_the_drill_replays_witho
     assert_has(&stack.read(&format!("findings/{name}.toml")).into(), "shared_until = ");
     // The first run continues from a snapshot, and the second starts from the set-up.
     stack.json(&format!("replay findings/{name}.json"), 0);
-stack.json(&format!("run findings/{name}.toml --twice"), 1);
+    stack.json(&format!("run findings/{name}.toml --twice"), 1);
+
+    // After an edit, the compaction comes much later, and the drill still waits for it.
+    let stack = stack.with("points.py", &include_str!("points.py").replace("== 200", "== 450"));
+    let later = stack.json(&format!("run findings/{name}.toml"), 1);
+    assert_eq!(lines(&later, "the drill is over")[0][..2], *"23");
 
     fuzz(&journal("", ""), "--seeds 700..707", 0);
     let young = fuzz(&journal("broken", "age = '70s'"), "--seeds 700..707", 0);

@@ -130,7 +130,8 @@ fn a_deploy_and_a_long_pause_strike_inside_a_job() {
     if has_python() {
         let stack =
             counter(&format!("faults = []\n[service.app]\nprogram = '{PYTHON} work'\ndepends_on = ['db']"));
-        let report = campaign(&without_time_limit(stack), "stop,pause", 7, 1); assert_eq!(cells(&report, "failed"), ["app deploy", "app long pause"]);
+        let report = campaign(&without_time_limit(stack), "stop,pause", 7, 1);
+        assert_eq!(cells(&report, "failed"), ["app deploy", "app long pause"]);
     }
 }
 

@@ -110,8 +110,18 @@ impl<S: Driver> Backend for Systems<S> {
             // The campaign is about today's program and settings, not about those of the night that kept the file.
             let like = like.clone().filter(|_| steer::is_generated(&file.path));
             if let Some(like) = like.clone().filter(|like| like.is_stack() || drill.is_stack()) {
-                let DrillSpec { name, about, seed, time_limit, shared_until, steps, expects, hosts, .. } =
-                    drill;
+                let DrillSpec {
+                    name,
+                    about,
+                    seed,
+                    time_limit,
+                    shared_until,
+                    ends_after,
+                    steps,
+                    expects,
+                    hosts,
+                    ..
+                } = drill;
                 // Its steps are for other hosts.
                 if hosts != like.hosts {
                     continue;
@@ -122,6 +132,7 @@ impl<S: Driver> Backend for Systems<S> {
                     seed,
                     time_limit,
                     shared_until,
+                    ends_after,
                     steps,
                     expects,
                     fails: None,

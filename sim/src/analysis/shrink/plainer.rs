@@ -293,7 +293,10 @@ impl Scripted for DrillSpec {
         for step in &mut self.steps {
             Breakpoint::edit(step, |breakpoint| breakpoint.from.iter_mut().for_each(&mut *change));
         }
-        change(&mut self.time_limit);
+        // The limit of such a drill costs nothing, and lets it wait for a call that an edit to the program has moved.
+        if self.ends_after.is_none() {
+            change(&mut self.time_limit);
+        }
     }
 }
 

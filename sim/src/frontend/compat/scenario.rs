@@ -144,6 +144,7 @@ impl From<&Scenario> for DrillSpec {
             secrets_of_nodes: crate::model::text::Secrets::default(),
             resumes: None,
             shared_until: None,
+            ends_after: None,
             name: scenario.name.clone(),
             about: scenario.about.clone(),
             seed: scenario.seed,

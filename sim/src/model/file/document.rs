@@ -23,8 +23,8 @@ use super::span::{SourceFile, Span};
 /// Most files a scenario may be spread over.
 const FILES_MAX: usize = 64;
 /// The keys that a file does not get from its `stack`.
-pub(crate) const OF_A_DRILL: [&str; 8] =
-    ["seed", "step", "expect", "fails", "fuzz", "finding", "resumes", "shared_until"];
+pub(crate) const OF_A_DRILL: [&str; 9] =
+    ["seed", "step", "expect", "fails", "fuzz", "finding", "resumes", "shared_until", "ends_after"];
 
 /// A value and where it stands.
 #[derive(Debug, Clone, PartialEq, Eq)]

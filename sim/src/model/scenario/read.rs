@@ -65,6 +65,13 @@ const INPUT_SEED: Key = key(
     "The seed of the random values that the test draws before its drill. `fuzz` saves it in findings.",
 );
 
+pub(super) const ENDS_AFTER: Key = key(
+    "ends_after",
+    Kind::DURATION,
+    "Ends the drill before its `time_limit`, once all steps have fired and the last did so this long ago. It has no effect with an \
+     expectation that has `every`.",
+);
+
 /// The top of a file with these words.
 #[doc(hidden)]
 pub fn top(words: &Dialect) -> &'static [Key] {
@@ -153,10 +160,12 @@ pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) 
 
     let shared_until =
         if words.capabilities.programs { top.duration(SHARED_UNTIL.name, problems) } else { None };
+    let ends_after = if words.capabilities.programs { top.period(ENDS_AFTER.name, problems) } else { None };
 
     Some(DrillSpec {
         resumes,
         shared_until,
+        ends_after,
         net: net(&top, problems),
         clients: clients(&top, words.clients, problems),
         name: header.name,

@@ -58,6 +58,8 @@ pub struct DrillSpec {
     pub(crate) resumes: Option<Resumes>,
     /// Up to when all seeds give the same run.
     pub(crate) shared_until: Option<Duration>,
+    /// How long the drill goes on after its last step, unless the time limit comes first.
+    pub(crate) ends_after: Option<Duration>,
     /// The invariant that a defect breaks which is known and not fixed yet.
     pub fails: Option<String>,
     /// Random drills like this one that belong to its test.

@@ -38,6 +38,7 @@ impl DrillSpec {
             page.entry("input_seed", &Text::number(seed));
         }
         page.entry("time_limit", &Text::duration(self.time_limit));
+        self.ends_after.iter().for_each(|after| page.entry("ends_after", &Text::duration(*after)));
         self.shared_until.iter().for_each(|until| page.entry("shared_until", &Text::duration(*until)));
         self.fails.iter().for_each(|invariant| page.entry("fails", &Text::text(invariant)));
         match stack {

@@ -3,6 +3,7 @@
 use std::any::Any;
 use std::cell::{Cell, RefCell};
 use std::io::Write;
+use std::ops::ControlFlow;
 use std::panic::{AssertUnwindSafe, PanicHookInfo, catch_unwind};
 use std::time::Duration;
 
@@ -17,7 +18,7 @@ use super::settings::Settings;
 use super::simulated::{DISK, Simulated, record};
 use crate::model::file::{Problems, Report};
 use crate::model::record::{BrokenRule, Record};
-use crate::model::scenario::{DrillSpec, NO_PANIC, Trigger, shared_luck};
+use crate::model::scenario::{DrillSpec, NO_PANIC, Trigger, Window, shared_luck};
 use crate::model::text::say::time;
 use crate::model::verdict::Waivers;
 use crate::running::inspect::{Aim, Evidence, Inspector, Look, Moment, Repair};
@@ -229,8 +230,32 @@ impl<'s, S: System> Playing<'s, S> {
         run_to(until)
     }
 
+    /// Plays until all steps have fired, if the drill may end then. Returns the moment at which it ends.
+    fn find_end(&mut self) -> ControlFlow<(), Instant> {
+        let limit = Instant::ZERO.after(self.scenario.time_limit);
+        // The deadlines of such an expectation go on until the time limit.
+        let is_periodic =
+            self.scenario.expects.iter().any(|expect| matches!(expect.window, Window::Every(_)));
+        let Some(after) = self.scenario.ends_after.filter(|_| !is_periodic) else {
+            return ControlFlow::Continue(limit);
+        };
+
+        loop {
+            let now = self.conductor.levers.now();
+            let last_firing = self.conductor.firings().last().map_or(Instant::ZERO, |firing| firing.at);
+            let is_waiting = self.conductor.unfired().next().is_some();
+
+            let end = if is_waiting { now.after(after) } else { last_firing.after(after) }.min(limit);
+            if end <= now {
+                return ControlFlow::Continue(end);
+            }
+            self.run_to(end)?;
+        }
+    }
+
     fn play_out(&mut self, phases: &mut Phases) -> Run {
-        self.run_to(Instant::ZERO.after(self.scenario.time_limit))?;
+        let end = self.find_end()?;
+        self.run_to(end)?;
         after_the_drill(&mut self.conductor, phases)
     }
 

@@ -169,7 +169,7 @@ pub(crate) fn alike_until(one: &DrillSpec, other: &DrillSpec) -> Option<Duration
                 it.net,
                 it.clients,
                 Vec::from_iter(it.config.entries.iter().filter(|entry| entry.key != SHARED_BOOT)),
-                &it.fails,
+                (&it.fails, it.ends_after),
                 &it.config_for,
                 &it.off,
                 &it.expects,

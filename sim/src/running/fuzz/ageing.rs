@@ -26,8 +26,8 @@ const MOMENTS_MAX: usize = 3;
 const SYNCED_WITHIN_US: u64 = 50_000;
 /// Breakpoints count from a whole second that is at least this long before their call.
 const LEAD_US: u64 = 1_000_000;
-/// The time that a drill has after its fault.
-pub(super) const AFTER_RARE_CALL: Duration = Duration::from_secs(6);
+/// How long a drill goes on after its restart.
+pub(super) const AFTER_RARE_CALL: Duration = Duration::from_secs(5);
 
 /// How far a system has aged.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -196,6 +196,7 @@ fn drill(like: &DrillSpec, length: Duration) -> DrillSpec {
     DrillSpec {
         time_limit: length,
         shared_until: Some(length),
+        ends_after: None,
         // Nobody asks for its verdict.
         settle_within: Some(Duration::from_millis(1)),
         resumes: None,

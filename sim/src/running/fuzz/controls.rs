@@ -166,6 +166,7 @@ impl<'a> Rota<'a> {
             fails: None,
             resumes: None,
             shared_until: None,
+            ends_after: None,
             expects: Vec::new(),
             ..self.like.clone()
         };

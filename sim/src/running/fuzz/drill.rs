@@ -51,6 +51,7 @@ pub(crate) fn drawn(
     (scenario.fails, scenario.campaign) = (None, None);
     scenario.purpose = None;
     scenario.shared_until = None;
+    scenario.ends_after = None;
 
     let limit_ms = match like {
         Some(like) => u64::try_from(like.time_limit.as_millis()).unwrap_or(u64::MAX),
@@ -75,7 +76,9 @@ pub(crate) fn drawn(
 
     confine(&mut scenario, tuning, words);
     end_in_time(&mut scenario, words);
-    if scenario.purpose.as_ref().is_some_and(|purpose| purpose.loses_members) {
+    // A step at the time limit would keep an aged drill from ending early, and its own steps restart its host.
+    if scenario.ends_after.is_some() || scenario.purpose.as_ref().is_some_and(|purpose| purpose.loses_members)
+    {
         return scenario;
     }
 
@@ -131,6 +134,7 @@ fn blank(hosts: Vec<Host>) -> DrillSpec {
         settle_within: None,
         resumes: None,
         shared_until: None,
+        ends_after: None,
         fails: None,
         campaign: None,
         fuzz: FuzzOptions::default(),

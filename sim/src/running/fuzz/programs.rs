@@ -44,7 +44,9 @@ pub(super) fn add_steps(
         let strikes = aim.strike_when_aged(pair, moment, position);
 
         drill.shared_until = Some(Duration::from_millis(millis(moment.at)));
-        drill.time_limit = Duration::from_secs(moment.at.as_secs()) + AFTER_RARE_CALL;
+        // After an edit to the program, the call may come much later.
+        drill.time_limit = Duration::from_secs(moment.at.as_secs() * 3 + 60);
+        drill.ends_after = Some(AFTER_RARE_CALL);
         return add_strikes(drill, pair, strikes);
     }
 

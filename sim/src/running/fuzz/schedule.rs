@@ -57,7 +57,8 @@ impl Schedule {
         let each_turn: Vec<usize> = each_turn.collect();
 
         let filled = if has_dependency { 0 } else { ROUND_FILLED_TO.min(turns.len() * 2) };
-        let length = prime_from(filled.max(each_turn.len() + turns.len().div_ceil(PAIRS_PER_MIXED_DRILL)));
+        let mixed = filled.saturating_sub(turns.len()).max(turns.len().div_ceil(PAIRS_PER_MIXED_DRILL));
+        let length = prime_from(each_turn.len() + mixed);
         let pair_of = |seed| turn(seed, each_turn.len(), length).map(|index| each_turn[index]);
         Self { pairs: (0..length).map(pair_of).collect(), has_dependency }
     }

@@ -204,7 +204,7 @@ const AGED: Situation = Situation {
     conditions: &[Condition::Tested],
     concern: Concern::RareCalls,
     strikes: 1,
-    turns_max: 8,
+    turns_max: 12,
     course: Course::Aged,
     ..USUAL
 };

@@ -10,7 +10,10 @@ use crate::model::scenario::{Action, Dialect, DrillSpec, Start, Target};
 
 /// Aims the faults that end a program away from the `spared` hosts. Targets become names, so that the drill is still a file.
 pub(crate) fn spare(drill: &mut DrillSpec, spared: &[HostIx], words: &Dialect) {
-    let Some(restart) = words.verb("restart").filter(|_| !drill.is_stack()) else { return };
+    let Some(restart) = words.verb("restart").filter(|_| !drill.is_stack() && drill.ends_after.is_none())
+    else {
+        return;
+    };
     let hosts = drill.hosts.len();
     let last = |target| {
         at(

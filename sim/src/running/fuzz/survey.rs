@@ -103,6 +103,7 @@ impl Survey {
             settle_within: Some(Duration::from_millis(1)),
             resumes: None,
             shared_until: None,
+            ends_after: None,
             steps,
             expects: Vec::new(),
             ..like.clone()
@@ -205,6 +206,7 @@ impl Survey {
             settle_within: Some(RECOVERY),
             resumes: Some(resumes),
             shared_until: None,
+            ends_after: None,
             steps: Vec::from_iter(end_clients),
             expects: Vec::new(),
             ..like.clone()

@@ -41,7 +41,7 @@ pub(super) struct Pace {
 impl Pace {
     pub(super) fn new(situation: &Situation, points: usize, strikes_max: u32) -> Self {
         // What a power loss leaves on the disk is a matter of luck, so one try says little.
-        let tries = if situation.course == Course::Aged && situation.verbs == ["kill"] { 3 } else { 1 };
+        let tries = if situation.course == Course::Aged && situation.verbs == ["kill"] { 6 } else { 1 };
         let wanted = points as u64 * tries;
 
         let turns = wanted.div_ceil(strikes_max.into()).clamp(1, situation.turns_max);

@@ -67,6 +67,7 @@ impl Order {
             settle_within,
             resumes,
             shared_until,
+            ends_after,
             fails,
             ..
         } = read;
@@ -92,6 +93,7 @@ impl Order {
             settle_within,
             resumes,
             shared_until,
+            ends_after,
             fails,
             ..inherited.clone()
         };

@@ -102,6 +102,7 @@ fn subject_hash(scenario: &DrillSpec) -> u128 {
         settle_within: _,
         resumes: _,
         shared_until: _,
+        ends_after: _,
         fails: _,
         // No run reads these.
         name: _,
@@ -122,7 +123,17 @@ fn subject_hash(scenario: &DrillSpec) -> u128 {
 
 pub(super) fn script_hash(scenario: &DrillSpec) -> u128 {
     let DrillSpec {
-        time_limit, hosts, net, clients, steps, settle_within, resumes, shared_until, fails, ..
+        time_limit,
+        hosts,
+        net,
+        clients,
+        steps,
+        settle_within,
+        resumes,
+        shared_until,
+        ends_after,
+        fails,
+        ..
     } = scenario;
     let shared_boot = scenario.config.get(SHARED_BOOT).map(|entry| &entry.node.value);
 
@@ -130,7 +141,19 @@ pub(super) fn script_hash(scenario: &DrillSpec) -> u128 {
         hash(&(id, start, without_spans(action), lasts, each_time, every, until))
     };
     let steps: Vec<u128> = steps.iter().map(step_hash).collect();
-    hash(&(time_limit, hosts, net, clients, steps, settle_within, resumes, shared_until, fails, shared_boot))
+    hash(&(
+        time_limit,
+        hosts,
+        net,
+        clients,
+        steps,
+        settle_within,
+        resumes,
+        shared_until,
+        ends_after,
+        fails,
+        shared_boot,
+    ))
 }
 
 /// An action as a text that does not depend on its place in a file.

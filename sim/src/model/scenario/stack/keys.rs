@@ -174,7 +174,11 @@ pub(crate) static TOP_OF_PROGRAMS: LazyLock<Vec<Key>> = LazyLock::new(|| {
          values override it.",
     );
     let usual = TOP.iter().map(|key| Key { required: key.required && key.name != "nodes", ..*key });
-    let of_fuzz = [crate::model::scenario::resumes::KEY, crate::model::scenario::shared_boot::SHARED_UNTIL];
+    let of_fuzz = [
+        crate::model::scenario::resumes::KEY,
+        crate::model::scenario::shared_boot::SHARED_UNTIL,
+        crate::model::scenario::read::ENDS_AFTER,
+    ];
     usual.chain([stack]).chain(of_fuzz).chain(STACK_TOP.iter().copied()).collect()
 });
 
