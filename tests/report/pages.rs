@@ -236,7 +236,7 @@ fn the_chance_of_failure_is_drawn_above_the_lanes_and_a_jump_leads_to_its_event(
     browser.open("why", &std::fs::read_to_string(file).expect("the page is written"), "");
     assert!(text(&mut browser, ".why").contains("too late at 11.050 s"));
     assert!(text(&mut browser, ".jumps").contains("is left out"));
-    assert!(text(&mut browser, "#chain").contains("hears b for the last time"));
+    assert!(text(&mut browser, "#chain").contains("sees a"));
 
     // Between the lines for 0% and 100% there is ink before the last jump, and none after it.
     let ink = browser.ask(

@@ -15,7 +15,9 @@ fn stack(text: &str) -> Stack {
 }
 
 fn with_db(text: &str) -> Stack {
-    stack(&format!("[service.db]\nprogram = 'PYTHON store'\nready.port = 7000\ndependency = true\n{text}"))
+    stack(&format!(
+        "[service.db]\nprogram = 'PYTHON store'\nready.port = 7000\ndependency = true\ndisposable = true\n{text}"
+    ))
 }
 
 fn visits(defect: &str) -> Stack {
@@ -121,7 +123,7 @@ fn a_cell_is_partly_tried_until_later_rounds_or_other_shards_have_had_its_other_
         "[[check]]",
         "[fuzz]\nfaults = ['reset']\nintensity = 4\ntargets = ['db']\n[[check]]",
     );
-    let stack = edited(stack, "dependency = true", "dependency = true\ndisposable = true");
+
     let first = fuzz(&stack, "--seeds 40..47", 0);
     let lost_reply = cell(&first, "db", "lost reply");
     assert_eq!(

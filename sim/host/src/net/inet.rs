@@ -497,7 +497,7 @@ impl Network {
             return;
         };
         if held.operation == Operation::Request {
-            stream.discard_unread();
+            let _discarded = stream.read(&mut vec![0; stream.unread()], false, &mut Vec::new());
         } else {
             self.outgoing.retain(|packet| (packet.from, packet.to) != ends);
         }

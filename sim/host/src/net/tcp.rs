@@ -261,10 +261,6 @@ impl Stream {
         [&front[skipped.min(front.len())..], &back[skipped.saturating_sub(front.len())..]]
     }
 
-    pub(super) fn discard_unread(&mut self) {
-        self.incoming.clear();
-    }
-
     pub(crate) const fn is_shut(&self) -> bool {
         self.is_shut
     }

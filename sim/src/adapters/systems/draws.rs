@@ -410,7 +410,20 @@ impl<S: Driver> Draws for RandomDrills<S> {
     fn without(&self, drill: &DrillSpec, faults: &FaultSet) -> Option<DrillSpec> {
         let mut edited = drill.clone();
         let kept = classifier::<S>(drill).remove(&mut edited.steps, faults);
-        let fewer = without_steps(&edited, |step| kept.contains(&step));
+        let mut fewer = without_steps(&edited, |step| kept.contains(&step));
+
+        // A long silence is cheap only while it lasts. The same time at full load would cost as much as a round.
+        let has_faults = fewer
+            .steps
+            .iter()
+            .any(|step| Faults::is_fault(step.action.verb.name) && !step.action.is("restart"));
+        if let Some(like) = self
+            .like
+            .as_ref()
+            .filter(|_| !has_faults && drill.purpose.as_ref().is_some_and(|it| it.is_silence))
+        {
+            fewer.time_limit = like.time_limit;
+        }
 
         Some(recovery(&self.pool.system, drill).complete(&fewer)).filter(|drill| self.can_be_a_file(drill))
     }

@@ -89,6 +89,8 @@ pub(crate) struct Purpose {
     pub(crate) verb: &'static str,
     /// Whether hosts stay down on purpose.
     pub(crate) loses_members: bool,
+    /// Whether the fault lasts for many minutes.
+    pub(crate) is_silence: bool,
     /// Whether a power loss follows the fault of the situation.
     pub(crate) adds_power_loss: bool,
     /// The steady calls of the survey that came from the struck service or went to it.

@@ -8,9 +8,8 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use firedrill_world::{HostIx, micros};
-use serde::{Deserialize, Serialize};
 
-use super::survey::{Survey, shape};
+use super::survey::{Age, RareMoment, RarePoint, Survey, shape};
 use crate::model::ordering::OrderByKey;
 use crate::model::record::{Call, Record, identity};
 use crate::model::scenario::{Breakpoint, CallFilter, DrillSpec, Operation};
@@ -28,34 +27,6 @@ const SYNCED_WITHIN_US: u64 = 50_000;
 const LEAD_US: u64 = 1_000_000;
 /// How long a drill goes on after its restart.
 pub(super) const AFTER_RARE_CALL: Duration = Duration::from_secs(5);
-
-/// How far a system has aged.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Age {
-    /// How long its load ran. 0 if even a short run would have cost too much.
-    pub(crate) ran_us: u64,
-    /// Whether the budget ended it, and not the lack of new points or the file's `age`.
-    pub(crate) is_limited_by_cost: bool,
-    /// The rule that broke without any fault, and ended it early.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub(crate) failure: Option<String>,
-}
-
-/// A kind of file operation that no ordinary drill can count on, or the sync that follows it.
-#[derive(Debug, Clone)]
-pub(super) struct RarePoint {
-    pub(super) moments: Vec<RareMoment>,
-}
-
-#[derive(Debug, Clone)]
-pub(super) struct RareMoment {
-    pub(super) host: HostIx,
-    /// When the call was made.
-    pub(super) at: Duration,
-    pub(super) breakpoint: Breakpoint,
-    /// From the call to the fault.
-    pub(super) delay: Duration,
-}
 
 impl Survey {
     /// Finds the rare points of these hosts. `cost` is that of the survey, and `play` has to keep the calls.
@@ -117,11 +88,14 @@ impl Survey {
     ) -> Vec<RarePoint> {
         let service_of = |host: HostIx| like.stack.as_ref()?.service_of(host).map(|service| service.hosts[0]);
         let kind_of = |call: &Call| (service_of(HostIx(call.host)), call.operation, shape(call));
+        // A sync of the whole file system has no name that a breakpoint could wait for.
         let is_routine = |kind: &(Option<HostIx>, Operation, String)| {
             let mut routines = self.activity.routines.iter();
-            routines.any(|routine| {
-                (service_of(routine.host), routine.operation, &routine.object) == (kind.0, kind.1, &kind.2)
-            })
+            kind.2.is_empty()
+                || routines.any(|routine| {
+                    (service_of(routine.host), routine.operation, &routine.object)
+                        == (kind.0, kind.1, &kind.2)
+                })
         };
 
         let mut on_files: Vec<&Call> =

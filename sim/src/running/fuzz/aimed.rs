@@ -39,7 +39,7 @@ pub(super) struct Aim<'a> {
     pub(super) survey: &'a Survey,
     /// The work at which strikes aim.
     pub(super) activity: &'a Activity,
-    tuning: &'a FuzzOptions,
+    pub(super) tuning: &'a FuzzOptions,
     kinds: Vec<&'static Verb>,
     /// No fault comes before, except in a boot.
     pub(super) calm: Duration,

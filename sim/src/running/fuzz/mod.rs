@@ -27,7 +27,6 @@ mod test_strikes;
 mod timed;
 mod timing;
 
-pub(crate) use self::ageing::Age;
 pub(crate) use self::aims::Aims;
 pub(crate) use self::confine::confine;
 pub(crate) use self::controls::{Control, Extent, Harm};
@@ -44,7 +43,7 @@ pub(crate) use self::settings::clients;
 pub(crate) use self::situations::{POWER_LOSS, describe_situation};
 pub(crate) use self::spare::spare;
 pub(crate) use self::stack::fit_to_stack;
-pub(crate) use self::survey::{Survey, shape};
+pub(crate) use self::survey::{Age, Survey, shape};
 pub(crate) use self::test_rota::{TestPairs, TestRota};
 pub(crate) use self::timed::Timed;
 #[expect(deprecated, reason = "released items keep their paths")]

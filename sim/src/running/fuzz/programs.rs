@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use firedrill_world::Seed;
 
-use super::ageing::{AFTER_RARE_CALL, RareMoment};
+use super::ageing::AFTER_RARE_CALL;
 use super::aimed::{self, Aim, Episode};
 use super::draw::{Draw, calm_ms, in_order};
 use super::rota::{Pair, Rota};
@@ -13,7 +13,7 @@ use super::settings::HostSettings;
 use super::situations::Course;
 use super::stack;
 use super::strikes::Strikes;
-use super::survey::Survey;
+use super::survey::{RareMoment, Survey};
 use super::timed::millis;
 use crate::model::file::{Table, values};
 

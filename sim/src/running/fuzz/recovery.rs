@@ -8,7 +8,12 @@ use firedrill_world::HostIx;
 use super::draw::{at, fells, may_give_up};
 use super::drill::end_in_time;
 use super::spare::may_lack_quorum;
-use crate::model::scenario::{Action, Dialect, DrillSpec, Start, Step, Target, Trigger, without_steps};
+use crate::model::scenario::{
+    Action, Dialect, DrillSpec, Start, Step, StepIx, Target, Trigger, without_steps,
+};
+
+/// A host whose program has ended sends its last bytes for up to a second, and is down after that.
+pub(super) const GONE_AFTER: Duration = Duration::from_millis(1_100);
 
 /// Which hosts have to run at the end of a drill.
 pub(crate) struct Recovery {
@@ -44,7 +49,13 @@ impl Recovery {
         let target =
             named.filter(|_| self.has_clients && !drill.is_stack()).map_or(Target::DOWN, Target::Hosts);
         let last = drill.steps.iter().filter_map(moment).fold(drill.end_of_breakpoints(), Duration::max);
-        drill.steps.push(at(last, Action::new(restart).with("target", target)));
+        let mut step = at(last, Action::new(restart).with("target", target));
+
+        // A step at the time limit would keep the drill from ending early.
+        if drill.ends_after.is_some() {
+            step.start = Start::AfterStep(StepIx(drill.steps.len() - 1), GONE_AFTER);
+        }
+        drill.steps.push(step);
         drill
     }
 }
@@ -71,7 +82,10 @@ fn left_down(drill: &DrillSpec) -> BTreeSet<Option<HostIx>> {
             });
             let is_certain = is_by_name || verb == "kill";
             let earliest = fault_ends.filter(|_| is_certain).unwrap_or(Duration::MAX);
-            moment(restart) >= Some(earliest.min(drill.end_of_breakpoints()))
+            let ends_drill = drill.ends_after.is_some()
+                && drill.steps.last().is_some_and(|last| std::ptr::eq(last, restart))
+                && matches!(restart.start, Start::AfterStep(_, delay) if delay >= GONE_AFTER);
+            ends_drill || moment(restart) >= Some(earliest.min(drill.end_of_breakpoints()))
         };
         let comes_back = |host: &Option<HostIx>| {
             drill.steps[index..].iter().filter(|later| later.action.is("restart")).any(|restart| {

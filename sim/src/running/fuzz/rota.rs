@@ -5,16 +5,18 @@ use std::time::Duration;
 use firedrill_world::HostIx;
 
 use super::points::Work;
-use super::schedule::Schedule;
+use super::schedule::{Pace, Schedule};
 use super::settings::{HostSettings, clients};
 use super::situations::{Concern, Condition, Course, Replicas, SITUATIONS, Situation};
 use super::survey::{Phase, Survey};
-use super::timing::{EXTENSION_MAX, Pace};
+
 use crate::model::file::Value;
 use crate::model::ordering::OrderByKey;
 use crate::model::scenario::stack::{Section, Service};
 use crate::model::scenario::{Dialect, DrillSpec, FuzzOptions, Operation, Purpose, ServiceCall, Verb};
 
+/// A file with a shorter `time_limit` has its long faults shortened.
+const EXTENSION_MAX: Duration = Duration::from_secs(140);
 /// How often a drill takes a dependency down. The start of a server can cost more than all the rest of a drill.
 const DEPENDENCY_RESTARTS: u32 = 3;
 
@@ -50,6 +52,7 @@ impl Pair {
             situation: self.situation(),
             verb: self.verb.name,
             loses_members: self.situation.course.loses_members(),
+            is_silence: self.situation.course == Course::Silence,
             adds_power_loss: self.situation.course.adds_power_loss(),
             calls: self.calls.clone(),
             points: Vec::new(),
@@ -91,7 +94,8 @@ impl<'a> Rota<'a> {
         // Neighbours in this list get turns that are far apart, so services alternate.
         pairs.order_by_key(|pair| pair.hosts[0]);
 
-        let schedule = Schedule::new(&pairs);
+        let turns: Vec<u64> = pairs.iter().map(|pair| pair.pace.turns).collect();
+        let schedule = Schedule::new(&turns, pairs.iter().any(|pair| pair.is_of_dependency));
         (pairs, schedule)
     }
 
@@ -217,6 +221,12 @@ impl<'a> Rota<'a> {
             _ if situation.concern.needs_points() && points_of(&hosts) == 0 => Some("`targets` rules it out"),
             _ if situation.course == Course::Silence && !self.like.may_run_longer => {
                 Some("it needs a file without `time_limit`")
+            }
+            // Only that rule judges it, and excuses the exits during it.
+            _ if situation.course == Course::Silence
+                && self.survey.and_then(|survey| survey.resumes(self.like)).is_none() =>
+            {
+                Some("it needs the rule `resumes`")
             }
             _ if situation.course == Course::WithoutLoad && !self.may_suspend_clients() => {
                 Some("`faults` or `targets` does not allow pausing the clients")

@@ -7,7 +7,7 @@
 
 use std::time::Duration;
 
-use super::rota::Pair;
+use super::situations::{Course, Situation};
 
 /// Without a dependency, a server is under test, and its bugs often need several kinds of fault. Mixed drills then fill a round up to
 /// this length, or to about half of it.
@@ -17,6 +17,27 @@ const PAIRS_PER_MIXED_DRILL: usize = 6;
 /// The rank of the first mixed drill, and how many ranks lie between two, with a dependency and without.
 const FIRST_MIXED_RANK: u32 = 6;
 const MIXED_STRIDE: [u32; 2] = [4, 2];
+
+/// How fast a pair goes through its points.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Pace {
+    /// In each drill.
+    pub(super) strikes: u32,
+    /// Its drills in each round.
+    pub(super) turns: u64,
+}
+
+impl Pace {
+    pub(super) fn new(situation: &Situation, points: usize, strikes_max: u32) -> Self {
+        // What a power loss leaves on the disk is a matter of luck, so one try says little.
+        let tries = if situation.course == Course::Aged && situation.verbs == ["kill"] { 6 } else { 1 };
+        let wanted = points as u64 * tries;
+
+        let turns = wanted.div_ceil(strikes_max.into()).clamp(1, situation.turns_max);
+        let strikes = u32::try_from(wanted.div_ceil(turns)).unwrap_or(u32::MAX);
+        Self { strikes: strikes.max(situation.strikes).min(strikes_max), turns }
+    }
+}
 
 /// The drills of a round.
 #[derive(Debug, Clone, Default)]
@@ -46,13 +67,8 @@ pub(crate) struct Priority {
 }
 
 impl Schedule {
-    /// `pairs` are those that the file allows.
-    pub(super) fn new(pairs: &[Pair]) -> Self {
-        let turns: Vec<u64> = pairs.iter().map(|pair| pair.pace.turns).collect();
-        Self::of_turns(&turns, pairs.iter().any(|pair| pair.is_of_dependency))
-    }
-
-    fn of_turns(turns: &[u64], has_dependency: bool) -> Self {
+    /// `turns` are those of each pair that the file allows.
+    pub(super) fn new(turns: &[u64], has_dependency: bool) -> Self {
         let each_turn = turns.iter().enumerate().flat_map(|(pair, turns)| (0..*turns).map(move |_| pair));
         let each_turn: Vec<usize> = each_turn.collect();
 
@@ -115,7 +131,7 @@ mod tests {
             shards in 1..20_u64,
             has_dependency: bool,
         ) {
-            let schedule = Schedule::of_turns(&turns, has_dependency);
+            let schedule = Schedule::new(&turns, has_dependency);
             let length = schedule.length();
             prop_assume!(shards % length != 0);
 
@@ -127,7 +143,7 @@ mod tests {
 
         #[test]
         fn the_drills_of_a_pair_have_consecutive_numbers(turns in prop::collection::vec(1..4_u64, 1..20), first in 0..u64::MAX / 2) {
-            let schedule = Schedule::of_turns(&turns, true);
+            let schedule = Schedule::new(&turns, true);
             let all = (first..first + 3 * schedule.length()).filter_map(|seed| schedule.turn(seed));
             let numbers: Vec<u64> = all.filter(|turn| turn.pair == 0).map(|turn| turn.number).collect();
 

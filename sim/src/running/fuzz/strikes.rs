@@ -6,12 +6,12 @@ use std::time::Duration;
 use firedrill_world::HostIx;
 
 use super::activity::Routine;
-use super::ageing::RareMoment;
 use super::aimed::{Aim, Episode};
 use super::draw::{GOES_DOWN, at};
+use super::recovery::GONE_AFTER;
 use super::rota::Pair;
 use super::situations::{Course, Replicas};
-use super::survey::Phase;
+use super::survey::{Phase, RareMoment};
 use super::timing::Slot;
 use crate::model::ordering::OrderByKey;
 use crate::model::scenario::{
@@ -97,10 +97,9 @@ impl<'a> Aim<'a> {
     /// The only strike of an aged drill. `position` is that of its point.
     pub(super) fn strike_when_aged(&mut self, pair: &Pair, moment: &RareMoment, position: usize) -> Strikes {
         let start = Start::AfterEvent(Trigger::Breakpoint(moment.breakpoint.clone()), moment.delay);
-        let lasts = self.moment(MILLISECOND * 100, BEFORE_SUPERVISOR);
 
         let mut strike = Strike::default();
-        self.fault(&mut strike, pair, start, Target::Hosts(vec![moment.host]), lasts);
+        self.fault(&mut strike, pair, start, Target::Hosts(vec![moment.host]), GONE_AFTER);
 
         let mut strikes = Strikes::default();
         strikes.add(strike, Some(position));
@@ -292,8 +291,9 @@ impl<'a> Aim<'a> {
     fn silence(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot<'a>) {
         self.fault(strike, pair, Start::At(slot.from), Target::Hosts(pair.hosts.clone()), slot.lasts);
 
-        // These pauses only save CPU time.
-        if let Some(pause) = self.draw.words.verb("pause") {
+        // These pauses only save CPU time, and must not displace the fault itself.
+        let has_room = self.tuning.intensity.is_none_or(|most| most >= 3);
+        if let Some(pause) = self.draw.words.verb("pause").filter(|_| has_room) {
             let allowed = self.hosts(pause);
             if pair.hosts.iter().all(|host| allowed.contains(host)) {
                 let action = Action::new(pause).with("target", Target::Hosts(pair.hosts.clone()));

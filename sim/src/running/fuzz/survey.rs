@@ -7,16 +7,19 @@ use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use firedrill_world::{HostIx, micros};
+use serde::{Deserialize, Serialize};
 
 use super::activity::{Activity, Routine};
-use super::ageing::{Age, RarePoint};
+
 use super::draw::{at, calm_ms};
 use super::settings::clients;
 use super::stack::offered;
 use crate::model::ordering::{Gather, OrderByKey};
 use crate::model::record::{Call, CallerSpan, EventKind, Record, ServiceWork, UsualRequest};
 use crate::model::scenario::stack::Service;
-use crate::model::scenario::{Action, Dialect, DrillSpec, Operation, RESUMES, Resumes, STAYS_UP, Target};
+use crate::model::scenario::{
+    Action, Breakpoint, Dialect, DrillSpec, Operation, RESUMES, Resumes, STAYS_UP, Target,
+};
 
 /// How long the programs are watched after their restart.
 const RECOVERY: Duration = Duration::from_secs(5);
@@ -60,6 +63,34 @@ impl Point {
     }
 }
 
+/// How far a system has aged.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Age {
+    /// How long its load ran. 0 if even a short run would have cost too much.
+    pub(crate) ran_us: u64,
+    /// Whether the budget ended it, and not the lack of new points or the file's `age`.
+    pub(crate) is_limited_by_cost: bool,
+    /// The rule that broke without any fault, and ended it early.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) failure: Option<String>,
+}
+
+/// A kind of file operation that no ordinary drill can count on, or the sync that follows it.
+#[derive(Debug, Clone)]
+pub(super) struct RarePoint {
+    pub(super) moments: Vec<RareMoment>,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct RareMoment {
+    pub(super) host: HostIx,
+    /// When the call was made.
+    pub(super) at: Duration,
+    pub(super) breakpoint: Breakpoint,
+    /// From the call to the fault.
+    pub(super) delay: Duration,
+}
+
 /// What a run without faults has shown.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Survey {
@@ -93,7 +124,14 @@ impl Survey {
                     stack.admits("kill", *host) || stack.admits("crash", *host)
                 })
         };
-        let hosts: Vec<HostIx> = (0..like.hosts.len()).map(HostIx).filter(may_restart).collect();
+        // The recovery of a dependency is not under test, and its start is expensive.
+        let is_dependency = |host: &HostIx| {
+            stack.as_ref().and_then(|stack| stack.service_of(*host)).is_some_and(|it| it.is_dependency)
+        };
+        let hosts: Vec<HostIx> = (0..like.hosts.len())
+            .map(HostIx)
+            .filter(|host| may_restart(host) && !is_dependency(host))
+            .collect();
         if let Some(restart) = words.verb("restart").filter(|_| !hosts.is_empty()) {
             steps.push(at(limit, Action::new(restart).with("target", Target::Hosts(hosts))));
         }

@@ -3,10 +3,10 @@
 use firedrill_world::HostIx;
 
 use super::rota::Pair;
-use super::schedule::{prime_from, turn};
+use super::schedule::{Pace, prime_from, turn};
 use super::situations::{SITUATIONS, TestFault};
 use super::timed::acts_on_hosts;
-use super::timing::Pace;
+
 use crate::model::scenario::{Dialect, DrillSpec, Verb};
 
 /// What decides the pairs of a test.

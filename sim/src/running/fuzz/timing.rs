@@ -8,7 +8,7 @@ use super::activity::Routine;
 use super::aimed::Aim;
 use super::points::{Work, WorkPoint};
 use super::rota::Pair;
-use super::situations::{Concern, Course, Length, Situation};
+use super::situations::{Concern, Length, Situation};
 use super::timed::millis;
 use crate::model::scenario::{Breakpoint, CallFilter, Operation, Start, Trigger};
 
@@ -20,35 +20,12 @@ const LONGEST_MS: (u64, u64) = (62_000, 125_000);
 const SILENCE_MS: (u64, u64) = (20 * 60_000, 22 * 60_000);
 /// The time for work after a long fault.
 const AFTERWARDS: Duration = Duration::from_secs(6);
-/// A file with a shorter `time_limit` has its long faults shortened.
-pub(crate) const EXTENSION_MAX: Duration = Duration::from_secs(140);
 /// A longer burst is one message in many writes.
 const BURST_MAX: u64 = 8;
 /// No drill is extended by more than this to wait for one point.
 const WAIT_MAX: Duration = Duration::from_secs(16);
 /// How many consecutive readings of the clock are tried as the one to stall before.
 const READINGS_MAX: u64 = 3;
-
-/// How fast a pair goes through its points.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Pace {
-    /// In each drill.
-    pub(super) strikes: u32,
-    /// Its drills in each round.
-    pub(super) turns: u64,
-}
-
-impl Pace {
-    pub(super) fn new(situation: &Situation, points: usize, strikes_max: u32) -> Self {
-        // What a power loss leaves on the disk is a matter of luck, so one try says little.
-        let tries = if situation.course == Course::Aged && situation.verbs == ["kill"] { 6 } else { 1 };
-        let wanted = points as u64 * tries;
-
-        let turns = wanted.div_ceil(strikes_max.into()).clamp(1, situation.turns_max);
-        let strikes = u32::try_from(wanted.div_ceil(turns)).unwrap_or(u32::MAX);
-        Self { strikes: strikes.max(situation.strikes).min(strikes_max), turns }
-    }
-}
 
 /// What one strike waits for.
 #[derive(Clone, Copy)]

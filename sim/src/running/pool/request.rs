@@ -42,7 +42,7 @@ pub(super) struct RunKey {
     pub(super) script: u128,
     /// The seed of the set-up or of the shared boot.
     pub(super) boot_seed: u64,
-    /// Whether the run has `shared_until`.
+    /// Whether the run continues from the snapshot of an aged system.
     pub(super) is_aged: bool,
     options: u128,
 }
@@ -72,7 +72,7 @@ impl RunRequest {
             subject: subject_hash(&self.scenario),
             script: script_hash(&self.scenario),
             boot_seed: shared_luck(&self.scenario, seed).map_or(seed, |(_, first)| first),
-            is_aged: self.scenario.shared_until.is_some(),
+            is_aged: self.scenario.shared_until.is_some() && self.reuse != Reuse::SETUP,
             options: hash(&(seed, self.options.branch, self.options.inputs_max, decided)),
         }
     }
