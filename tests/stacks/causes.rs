@@ -149,7 +149,7 @@ pub(crate) fn charges_twice() -> Stack {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn the_id_in_a_verdict_is_followed_through_the_traffic() {
     if has_python() {
         let story = said(&charges_twice(), "explain stack.toml", 1);

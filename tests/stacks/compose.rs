@@ -99,7 +99,7 @@ fn values_of_the_env_file_stay_out_of_findings_artifacts_and_pages() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn init_writes_a_drill_of_a_compose_file() {
     if !has_busybox() || !works("docker compose version || docker-compose version") {
         return;

@@ -102,7 +102,7 @@ fn a_missing_trigger_makes_a_finding_stale_unless_it_can_do_without() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn jitter_finds_a_window_that_has_moved() {
     let finding = |top: &str, jitter| {
         let step = "step = [{ at = '1s', restart = 'db' }]";

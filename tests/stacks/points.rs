@@ -193,7 +193,7 @@ fn an_aged_system_is_crashed_in_its_first_compaction_and_the_drill_replays_witho
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn an_exit_during_a_long_silence_is_a_warning_and_a_service_that_stays_silent_fails() {
     if !has_python() {
         return;
@@ -225,7 +225,7 @@ fn an_exit_during_a_long_silence_is_a_warning_and_a_service_that_stays_silent_fa
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_round_begins_with_the_situations_that_find_most() {
     if has_python() {
         for first in [1_100, 1_107] {

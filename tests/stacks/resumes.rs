@@ -73,7 +73,7 @@ fn a_get_is_repeated_with_its_headers_once_the_clients_have_ended() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_dependency_may_take_minutes_and_its_cell_shows_that() {
     if !has_python() {
         return;

@@ -174,7 +174,7 @@ check = [{ name = 'untroubled', after_recovery = 'test $(wc -l <boots) -lt 4 || 
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_dependency_fails_while_no_load_arrives_unless_the_client_lists_its_faults() {
     if !has_python() {
         return;

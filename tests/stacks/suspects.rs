@@ -131,7 +131,7 @@ fn one_record(write: &str, recover: &str) -> Stack {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn lost_data_is_the_cause_only_if_the_drill_passes_without_the_loss() {
     for (write, recover, title, lost) in [
         ("echo record >>wal", ":", "Trigger: db lost unsynced changes to wal", &["wal"][..]),
@@ -149,7 +149,7 @@ fn lost_data_is_the_cause_only_if_the_drill_passes_without_the_loss() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_synced_write_that_the_recovery_drops_is_not_blamed_on_the_disk() {
     if !has_python() {
         return;

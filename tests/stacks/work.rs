@@ -39,7 +39,7 @@ fn a_campaign_whose_client_waits_until_the_faults_are_over_is_incomplete() {
 }
 
 #[test]
-#[ignore = "runs in .ci/run"]
+#[ignore = "slow"]
 fn a_finding_keeps_served_work_and_is_stale_without_any() {
     if !has_python() {
         return;

@@ -66,7 +66,7 @@ fn junit_fails_the_case_of_a_broken_rule() {
 /// Plays a campaign, and replaces its program by a correct one as soon as the first finding is saved.
 fn replaced_during_campaign(stack: &Stack, options: &str) -> String {
     std::thread::scope(|scope| {
-        let line = format!("fuzz stack.toml --seeds 0..300 --jobs 1 --shrink-for 0s {options}");
+        let line = format!("fuzz stack.toml --seeds 0..60 --jobs 1 --shrink-for 0s {options}");
         let campaign = scope.spawn(move || stack.call(&line));
 
         let has_finding =

@@ -16,6 +16,9 @@ use crate::model::scenario::{
     Target, Trigger, Value, Verb, Vocabulary,
 };
 
+/// A host whose program has ended sends its last bytes for up to a second, and is down after that.
+pub(super) const GONE_AFTER: Duration = Duration::from_millis(1_100);
+
 /// Fewest and most faults, those that bring a node back aside.
 const FAULTS: (u64, u64) = (1, 5);
 /// The same for programs, beside the strikes of a [situation](super::situations).

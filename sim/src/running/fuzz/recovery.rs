@@ -5,15 +5,12 @@ use std::time::Duration;
 
 use firedrill_world::HostIx;
 
-use super::draw::{at, fells, may_give_up};
+use super::draw::{GONE_AFTER, at, fells, may_give_up};
 use super::drill::end_in_time;
 use super::spare::may_lack_quorum;
 use crate::model::scenario::{
     Action, Dialect, DrillSpec, Start, Step, StepIx, Target, Trigger, without_steps,
 };
-
-/// A host whose program has ended sends its last bytes for up to a second, and is down after that.
-pub(super) const GONE_AFTER: Duration = Duration::from_millis(1_100);
 
 /// Which hosts have to run at the end of a drill.
 pub(crate) struct Recovery {

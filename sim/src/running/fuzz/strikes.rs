@@ -7,8 +7,8 @@ use firedrill_world::HostIx;
 
 use super::activity::Routine;
 use super::aimed::{Aim, Episode};
-use super::draw::{GOES_DOWN, at};
-use super::recovery::GONE_AFTER;
+use super::draw::{GOES_DOWN, GONE_AFTER, at};
+
 use super::rota::Pair;
 use super::situations::{Course, Replicas};
 use super::survey::{Phase, RareMoment};
