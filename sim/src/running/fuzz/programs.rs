@@ -16,7 +16,6 @@ use super::strikes::Strikes;
 use super::survey::{RareMoment, Survey};
 use super::timed::millis;
 use crate::model::file::{Table, values};
-
 use crate::model::scenario::{
     Dialect, DrillSpec, FuzzOptions, Purpose, SEEDS_A_BOOT, SEEDS_A_SETUP, SHARED_BOOT, Start, shared_boot,
 };

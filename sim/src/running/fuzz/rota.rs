@@ -9,7 +9,6 @@ use super::schedule::{Pace, Schedule};
 use super::settings::{HostSettings, clients};
 use super::situations::{Concern, Condition, Course, Replicas, SITUATIONS, Situation};
 use super::survey::{Phase, Survey};
-
 use crate::model::file::Value;
 use crate::model::ordering::OrderByKey;
 use crate::model::scenario::stack::{Section, Service};

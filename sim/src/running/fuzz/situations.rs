@@ -257,6 +257,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
         name: POWER_LOSS_WHEN_AGED,
         about: "The machine loses power in such an operation.",
         verbs: &["kill"],
+        replicas: Replicas::Machine,
         ..AGED
     },
     Situation {

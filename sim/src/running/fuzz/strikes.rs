@@ -8,7 +8,6 @@ use firedrill_world::HostIx;
 use super::activity::Routine;
 use super::aimed::{Aim, Episode};
 use super::draw::{GOES_DOWN, GONE_AFTER, at};
-
 use super::rota::Pair;
 use super::situations::{Course, Replicas};
 use super::survey::{Phase, RareMoment};
@@ -98,8 +97,10 @@ impl<'a> Aim<'a> {
     pub(super) fn strike_when_aged(&mut self, pair: &Pair, moment: &RareMoment, position: usize) -> Strikes {
         let start = Start::AfterEvent(Trigger::Breakpoint(moment.breakpoint.clone()), moment.delay);
 
+        let hosts = if pair.volume_sharers.is_empty() { vec![moment.host] } else { with_sharers(pair) };
+
         let mut strike = Strike::default();
-        self.fault(&mut strike, pair, start, Target::Hosts(vec![moment.host]), GONE_AFTER);
+        self.fault(&mut strike, pair, start, Target::Hosts(hosts), GONE_AFTER);
 
         let mut strikes = Strikes::default();
         strikes.add(strike, Some(position));
@@ -167,10 +168,7 @@ impl<'a> Aim<'a> {
             Replicas::All => return Target::Hosts(pair.hosts.clone()),
             Replicas::One => return Target::Hosts(vec![in_turn(round)]),
             Replicas::Machine if !pair.volume_sharers.is_empty() && !comes_again(pair, slot) => {
-                let mut hosts = [&pair.hosts[..], &pair.volume_sharers].concat();
-                hosts.sort_unstable();
-                hosts.dedup();
-                return Target::Hosts(hosts);
+                return Target::Hosts(with_sharers(pair));
             }
             Replicas::Varying | Replicas::RoleHolder | Replicas::Machine => {
                 in_turn(round + u64::from(slot.index))
@@ -365,6 +363,14 @@ impl<'a> Aim<'a> {
         let start = self.at_point(slot);
         strike.add(start, Action::new(pair.verb).with("target", Target::Hosts(lost)), Duration::ZERO);
     }
+}
+
+/// A shared volume loses unsynced data only if all these hosts lose power together.
+fn with_sharers(pair: &Pair) -> Vec<HostIx> {
+    let mut hosts = [&pair.hosts[..], &pair.volume_sharers].concat();
+    hosts.sort_unstable();
+    hosts.dedup();
+    hosts
 }
 
 /// The recovery of a dependency is not under test.

@@ -10,7 +10,6 @@ use firedrill_world::{HostIx, micros};
 use serde::{Deserialize, Serialize};
 
 use super::activity::{Activity, Routine};
-
 use super::draw::{at, calm_ms};
 use super::settings::clients;
 use super::stack::offered;

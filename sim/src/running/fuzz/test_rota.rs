@@ -6,7 +6,6 @@ use super::rota::Pair;
 use super::schedule::{Pace, prime_from, turn};
 use super::situations::{SITUATIONS, TestFault};
 use super::timed::acts_on_hosts;
-
 use crate::model::scenario::{Dialect, DrillSpec, Verb};
 
 /// What decides the pairs of a test.
