@@ -20,6 +20,8 @@ def listen(answer):
     class Handler(socketserver.StreamRequestHandler):
         def handle(self):
             for line in self.rfile:
+                if line == b"QUIT\n":
+                    return
                 self.wfile.write(answer(line.decode().strip()).encode() + b"\n")
 
     class Server(socketserver.ThreadingTCPServer):
@@ -75,6 +77,14 @@ def visits():
             time.sleep(0.05)
         if is_over():
             return
+        time.sleep(0.5)
+
+
+def pings():
+    while not is_over():
+        db = Connection("db")
+        if db.ask("PING"):
+            db.ask("QUIT")
         time.sleep(0.5)
 
 

@@ -236,3 +236,16 @@ fn a_round_begins_with_the_situations_that_find_most() {
         }
     }
 }
+
+#[test]
+#[ignore = "runs in .ci/run"]
+fn a_farewell_without_a_reply_does_not_lengthen_the_time_until_service_resumed() {
+    if has_python() {
+        let report =
+            fuzz(&with_db("[client.user]\nprogram = 'PYTHON pings'"), "--faults kill --seeds 0..3", 0);
+        assert!(
+            cell(&report, "db", "power loss")["resumed_after_us"].as_u64().unwrap() < 3_000_000,
+            "{report}"
+        );
+    }
+}

@@ -28,6 +28,7 @@ const ASKED_WITHIN: Duration = Duration::from_secs(15);
 
 /// A shorter wait for a reply does not count towards the time until a service resumed.
 const NOTICEABLE: Duration = Duration::from_secs(1);
+const FAREWELL_WITHIN: Duration = Duration::from_millis(100);
 
 /// A program that was restarted is watched for this long, unless it has had this many successes at either end of a request.
 const WATCHED_FOR: Duration = Duration::from_secs(60);
@@ -159,8 +160,13 @@ impl<'s, S: System> Simulated<'s, S> {
                     open.kind == Some(position) && Some(open.asked_at) >= kind.answered_at
                 });
             let longest_wait = waiting.clone().map(|(_, open)| now.since(open.asked_at)).max();
-            let waited =
-                if kind.failure.is_some() { Duration::MAX } else { longest_wait.unwrap_or_default() };
+            // A protocol that is not decoded may end each connection with a farewell, which follows a reply at once and gets none.
+            let is_farewell = |failure: Failure| {
+                kind.text == BYTES
+                    && kind.answered_at.is_some_and(|at| failure.at.since(at) < FAREWELL_WITHIN)
+            };
+            let has_failed = kind.failure.is_some_and(|failure| !is_farewell(failure));
+            let waited = if has_failed { Duration::MAX } else { longest_wait.unwrap_or_default() };
             let silences = waiting.map(|((server, _), open)| Failure {
                 at: now,
                 server: *server,
