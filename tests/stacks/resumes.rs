@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::situations::cells;
+use super::situations::{cells, edited};
 use super::{IDLE, Stack, assert_has, has_python, lines};
 
 const PYTHON: &str = "python3 -S resumes.py";
@@ -70,6 +70,25 @@ fn a_get_is_repeated_with_its_headers_once_the_clients_have_ended() {
             "app answers `GET /orders/*` only with server errors; firedrill has asked",
         );
     }
+}
+
+#[test]
+fn restarts_back_off_during_an_outage_and_its_end_restarts_the_program_at_once() {
+    let starts = |resumes: &str| {
+        let stack = Stack::new(&format!(
+            "service.db = {{ program = 'sleep 999' }}\nservice.app = {{ program = 'sh app.sh', restart = 'always' }}\n\
+             [[step]]\nat = '1s'\nrun = {{ on = 'app', command = 'touch down' }}\n\
+             [[step]]\nat = '40s'\nrun = {{ on = 'app', command = 'rm down' }}\n{resumes}"
+        ));
+        let stack = stack.with("app.sh", "echo hello; until [ -e down ]; do sleep 0.4; done; exit 1");
+        lines(&edited(stack, "time_limit = '5s'", "time_limit = '50s'").run(0), "hello")
+    };
+
+    assert_eq!(
+        starts("[resumes]\n"),
+        [0, 2, 3, 4, 7, 13, 25, 41].map(|second| format!("{second} app hello"))
+    );
+    assert_eq!(starts("").len(), 40);
 }
 
 #[test]

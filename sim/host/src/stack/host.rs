@@ -22,7 +22,7 @@ use firedrill_world::{
 pub(crate) use self::guest::Awaits;
 use self::guest::Guest;
 use self::state::StateAnswer;
-pub(super) use self::supervisor::Instruction;
+pub(super) use self::supervisor::{Instruction, RESTART_AFTER};
 use self::supervisor::{Life, Supervisor};
 use super::assertion;
 use super::commands::{Command, Commands, title};

@@ -1,5 +1,6 @@
 //! Acts across the nodes of a run: by [instructions](Instruction) to them, on their [reports](NodeReport).
 
+mod backoff;
 mod blind_spots;
 mod checks;
 mod exits;
@@ -16,10 +17,11 @@ use firedrill::orchestrator::{
 use firedrill::record::BrokenRule;
 use firedrill::scenario::stack::{ASSERTION, COMMAND, Role, SETUP, Section, Stack};
 use firedrill::scenario::{DrillSpec, Expect, Fact, InvariantRow};
-use firedrill::verdict::{Cause, Process};
+use firedrill::verdict::{Cause, Process, Status};
 use firedrill::{Op, Reply};
 use firedrill_world::{Duration, HostIx, HostState, Instant, RequestId};
 
+use self::backoff::RestartBackoff;
 pub(super) use self::exits::{NO_CRASH, STAYS_UP};
 use self::forbidden::Forbidden;
 use super::assertion::quoted;
@@ -70,6 +72,7 @@ pub(super) struct Orchestration {
     /// Whose program has done its work, as a migration does.
     finished: BTreeSet<HostIx>,
     last_words: LastWords,
+    restart_backoff: RestartBackoff,
     forbidden: Vec<Forbidden>,
     /// Whether the first assertion of each name was a `sometimes`.
     assertions: BTreeMap<String, bool>,
@@ -117,6 +120,7 @@ impl Orchestration {
             gave_up: Vec::new(),
             finished: BTreeSet::new(),
             last_words: LastWords::default(),
+            restart_backoff: RestartBackoff::default(),
             forbidden: Forbidden::all(scenario, &stack),
             assertions: BTreeMap::new(),
             has_met_malformed: false,
@@ -210,7 +214,12 @@ impl Orchestration {
             | NodeReport::Traffic(_)
             | NodeReport::VolumeChanged
             | NodeReport::Served => {}
-            NodeReport::Terminated(terminated) => self.hear_termination(host, terminated, sim),
+            NodeReport::Terminated(terminated) => {
+                if terminated.termination.is_restarted && terminated.termination.status != Status::Expected {
+                    self.restart_backoff.note_failure(host, sim);
+                }
+                self.hear_termination(host, terminated, sim);
+            }
             NodeReport::Hidden(path) => {
                 let why = format!(
                     "{name} did not find {}, as your temporary files are hidden; if it needs that, name the path in `env`",
@@ -392,6 +401,8 @@ impl Orchestrator<Host> for Orchestration {
 
         if phase == Phase::Drill {
             Volumes::end_setup();
+        } else {
+            self.restart_backoff.reset(false, sim);
         }
 
         // Nodes without a stack need no orders, except to prove once more that they are ready.
@@ -433,6 +444,13 @@ impl Orchestrator<Host> for Orchestration {
     fn back_off(&mut self, pause: Duration, sim: &mut Sim) {
         for host in self.hosts() {
             instruct(sim, host, Instruction::BackOff(pause));
+        }
+    }
+
+    fn reset_restart_backoff(&mut self, sim: &mut Sim) {
+        // The steps during a silence only pause its clients.
+        if self.phase == Phase::Drill && !self.checks.is_silent {
+            self.restart_backoff.reset(true, sim);
         }
     }
 

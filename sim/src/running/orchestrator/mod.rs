@@ -123,6 +123,9 @@ pub trait Orchestrator<M: Machine> {
     /// Sets the least pause before a failed probe or program is tried again.
     fn back_off(&mut self, _pause: std::time::Duration, _sim: &mut Sim<M>) {}
 
+    /// A step fires or ends. Until the next call, a program that keeps failing is restarted less and less often.
+    fn reset_restart_backoff(&mut self, _sim: &mut Sim<M>) {}
+
     /// Says whether a long silence is in effect. Exits are excused during it, and periodic checks run rarely.
     fn set_silence(&mut self, _is_silent: bool, _sim: &mut Sim<M>) {}
 

@@ -18,7 +18,7 @@ use crate::stack::visit::Purpose;
 
 /// Tells clients that faults are over.
 const DRILL_OVER: &str = "/run/drill-over";
-const RESTART_AFTER: Duration = Duration::from_secs(1);
+pub(in crate::stack) const RESTART_AFTER: Duration = Duration::from_secs(1);
 /// The delays of Docker's restart manager. A program that has run for long enough begins with the first one again.
 const BACKOFF_FIRST: Duration = Duration::from_millis(100);
 const BACKOFF_MAX: Duration = Duration::from_secs(60);
@@ -49,6 +49,8 @@ pub(in crate::stack) enum Instruction {
     Lost(Vec<HostIx>),
     /// Sets the least pause before a failed probe or program is tried again.
     BackOff(Duration),
+    /// Moves the restart that the program is waiting for.
+    RestartIn(Duration),
     /// A long silence begins or ends.
     Silence(bool),
     /// For a client that does not end by itself.
@@ -213,6 +215,11 @@ impl Host {
             Instruction::DropProbe => self.drop_probe(),
             Instruction::BeginDrill => self.kernel.draw_turns(),
             Instruction::BackOff(pause) => self.supervisor.backoff = pause,
+            Instruction::RestartIn(delay) => {
+                if let Life::RestartsAt(at) = &mut self.supervisor.life {
+                    *at = now.instant.after(delay.max(self.supervisor.backoff));
+                }
+            }
             Instruction::Silence(is_silent) => self.supervisor.is_in_silence = is_silent,
             Instruction::EndFaults => {
                 self.supervisor.is_recovering = true;

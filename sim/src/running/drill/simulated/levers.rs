@@ -119,6 +119,7 @@ impl<S: System> Levers for Simulated<'_, S> {
         self.settings.lay_over(&action.args);
         self.roles.clear();
         self.await_stopping(step);
+        self.reset_restart_backoff();
         self.begin_silence(step);
         if crate::model::scenario::stack::Faults::is_fault(action.verb.name) {
             self.first_fault = self.first_fault.or(Some(self.now()));
@@ -129,6 +130,7 @@ impl<S: System> Levers for Simulated<'_, S> {
 
     fn ends(&mut self, step: StepIx, text: &dyn Fn() -> String) {
         self.end_silence(Some(step));
+        self.reset_restart_backoff();
         self.tell(None, EventKind::FaultEnd, text);
     }
 

@@ -43,6 +43,15 @@ impl<S: System> Simulated<'_, S> {
         self.traffic.iter_mut().for_each(|traffic| traffic.backoff = pause);
     }
 
+    /// Files without `[resumes]` keep their timing.
+    pub(super) fn reset_restart_backoff(&mut self) {
+        if self.resumes().is_some() {
+            self.orchestrator
+                .iter_mut()
+                .for_each(|orchestrator| orchestrator.reset_restart_backoff(&mut self.sim));
+        }
+    }
+
     pub(in crate::running::drill) fn warn_of_slow_recovery(&mut self, waited: Duration) {
         let minutes = waited.as_secs().div_ceil(60);
         self.basis.warn(
