@@ -415,7 +415,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     },
     Situation {
         name: "long silence",
-        about: "The dependency answers nothing for about twenty minutes.",
+        about: "The dependency answers nothing for about half an hour.",
         tests_reconnection: true,
         verbs: &["isolate"],
         conditions: &[Condition::Dependency, Condition::HasPeers, Condition::IsCalled],

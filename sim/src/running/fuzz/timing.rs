@@ -16,8 +16,8 @@ use crate::model::scenario::{Breakpoint, CallFilter, Operation, Start, Trigger};
 const LONG_MS: [(u64, u64); 2] = [(35_000, 45_000), (62_000, 70_000)];
 /// A single fault also outlasts most limits on retries.
 const LONGEST_MS: (u64, u64) = (62_000, 125_000);
-/// Linux gives up a silent connection after about 15.5 minutes, and pools then retry for a few more.
-const SILENCE_MS: (u64, u64) = (20 * 60_000, 22 * 60_000);
+/// Linux gives up a silent connection after about 15.5 minutes, and pools then retry for up to ten more.
+const SILENCE_MS: (u64, u64) = (28 * 60_000, 30 * 60_000);
 /// The time for work after a long fault.
 const AFTERWARDS: Duration = Duration::from_secs(6);
 /// A longer burst is one message in many writes.
