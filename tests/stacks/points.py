@@ -132,6 +132,26 @@ def journal():
     listen(answer)
 
 
+def snapshots():
+    """Syncs each request, and replaces its snapshot after 200 of them. It syncs the new snapshot only after the rename."""
+    if os.path.exists("snapshot") and not os.path.getsize("snapshot"):
+        mark("broken")
+    log = os.open("journal", os.O_CREAT | os.O_WRONLY | os.O_APPEND)
+
+    def answer(_line):
+        os.write(log, b"x")
+        os.fsync(log)
+        if os.fstat(log).st_size == 200:
+            with open("new", "w") as new:
+                new.write("state")
+            os.rename("new", "snapshot")
+            os.fsync(os.open(".", os.O_RDONLY))
+            os.sync()
+        return "ok"
+
+    listen(answer)
+
+
 def relay():
     """Gives up its database after five silent minutes: for ever if broken, and otherwise by an exit."""
     db = Connection("db")

@@ -1,9 +1,10 @@
 //! Campaigns go through the points of each service, age it, and leave its dependencies silent for long.
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
+use super::images::has_busybox;
 use super::situations::{cells, edited};
-use super::{Stack, assert_has, has_python, lines};
+use super::{IDLE, Stack, assert_has, has_python, lines};
 
 const PYTHON: &str = "python3 -S points.py";
 const NOT_BROKEN: &str = "[[check]]\nname = 'sound'\non = 'app'\nafter_recovery = 'test ! -e broken'\n";
@@ -190,6 +191,24 @@ fn an_aged_system_is_crashed_in_its_first_compaction_and_the_drill_replays_witho
     fuzz(&journal("", ""), "--seeds 700..707", 0);
     let young = fuzz(&journal("broken", "age = '70s'"), "--seeds 700..707", 0);
     assert_eq!(young["survival"]["age"]["ran_us"], 70_000_000);
+}
+
+#[test]
+#[ignore = "slow"]
+fn an_aged_drill_cuts_the_power_of_all_hosts_that_share_a_volume() {
+    if !has_python() || !has_busybox() {
+        return;
+    }
+
+    let volume = "image = 'image.tar'\nshared_volumes.'/data'.name = 'data'\n";
+    let mounts = "mounts = { '/usr' = '/usr', '/lib' = '/lib', '/lib64' = '/lib64', '/test' = '.' }\n";
+    let shared =
+        format!("[service.backup]\n{IDLE}\n{volume}[service.app]\n{volume}{mounts}working_dir = '/data'\n");
+
+    let stack = edited(journal("", ""), "[service.app]\n", &shared);
+    let stack = edited(stack, "points.py journal", "/test/points.py snapshots");
+    let stack = edited(stack, "faults = ['crash']", "faults = ['kill']").with_image(&json!({}), "");
+    assert_eq!(cells(&fuzz(&stack, "--seeds 800..840", 1), "failed"), ["app power loss when aged"]);
 }
 
 #[test]
