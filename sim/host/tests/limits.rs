@@ -28,6 +28,30 @@ fn a_program_that_never_waits_has_no_outcome() {
     assert!(spins.contains("a has computed for 10 s without a system call"), "{spins}");
 }
 
+const RESERVE: &str = "import mmap, os
+def reserve(terabytes): return mmap.mmap(-1, terabytes << 40, mmap.MAP_PRIVATE, 0)
+";
+
+#[test]
+fn random_hints_leave_room_for_three_huge_reservations() {
+    let code = "import ctypes
+for terabyte in range(64):
+  ctypes.CDLL(None).mmap(ctypes.c_void_p((terabyte << 40) + 0x7654_0000), ctypes.c_size_t(4096), 3, 0x22, -1, ctypes.c_long(0))
+print('reserved', len([reserve(8) for _ in range(3)]))";
+    crate::calls::assert_told(1, &format!("{RESERVE}{code}"), &["reserved 3"]);
+}
+
+#[test]
+fn a_program_that_lacks_addresses_is_not_to_blame_even_if_it_shuts_down_cleanly() {
+    if !has_python() {
+        return;
+    }
+
+    let code = "try: reserve(70)\nfinally: os.fsync(os.open('log', os.O_CREAT | os.O_WRONLY))";
+    let told = refused(&format!("{PYTHON} -u ask.py"), &python(&format!("{RESERVE}{code}")));
+    assert!(told.contains("a reserves 71680 GB of addresses"), "{told}");
+}
+
 #[test]
 fn a_program_that_gives_up_on_what_it_was_refused_is_not_to_blame() {
     if !has_python() {

@@ -8,7 +8,7 @@ use std::io::Write as _;
 use std::sync::OnceLock;
 
 use firedrill::record::NoteKind;
-use firedrill_world::Duration;
+use firedrill_world::{Duration, Instant};
 use rustix::io::Errno;
 
 use super::process::Death;
@@ -33,6 +33,14 @@ const COMPUTING_LONG: Duration = Duration::from_secs(1);
 const LOOK_EVERY: Duration = Duration::from_millis(100);
 /// A program that gives up because it was refused something does so at once.
 const AT_ONCE: Duration = Duration::from_millis(100);
+
+/// Something that Linux would have given to a process.
+pub(crate) struct Refusal {
+    at: Instant,
+    what: String,
+    /// Whether further work leaves open that the process is giving up. A server that cannot map its cache still shuts down cleanly.
+    pub(crate) outlasts_work: bool,
+}
 /// How often the story names one refusal.
 const REPORTS_MAX: u32 = 8;
 
@@ -108,12 +116,12 @@ impl Kernel {
             (*reports, *printed) = (*reports + 1, output);
             self.note(NoteKind::Refused, what.clone());
         }
-        self.process_mut().refused = Some((self.clock.now(), what));
+        self.process_mut().refused = Some(Refusal { at: self.clock.now(), what, outlasts_work: false });
     }
 
     /// The current process has ended. If that is because it was refused something, it is not to blame.
     pub(super) fn excuse(&mut self, end: &End) {
-        let Some((at, what)) = self.process_mut().refused.take() else { return };
+        let Some(Refusal { at, what, .. }) = self.process_mut().refused.take() else { return };
         if *end == End::Exit(0) || self.clock.now().since(at) > AT_ONCE || self.init.end.is_some() {
             return;
         }

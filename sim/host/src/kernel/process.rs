@@ -102,8 +102,8 @@ pub(crate) struct Process {
     pub(crate) began: Nanos,
     pub(crate) cpu_time: Nanos,
     pub(crate) children_cpu_time: Nanos,
-    /// What it was refused last, and when.
-    pub(crate) refused: Option<(Instant, String)>,
+    /// What it was refused last.
+    pub(crate) refused: Option<super::limits::Refusal>,
     /// The host and the process whose record lock it waits for.
     pub(crate) blocked_by: Option<(usize, Pid)>,
     pub(super) crash_signals: CrashSignals,

@@ -472,7 +472,7 @@ impl Kernel {
         self.thread_mut().context.set_result(to_register(result));
         self.restore_signal_mask();
         if self.process().refused.is_some() && result.is_ok() && syscall::is_work(number) {
-            self.process_mut().refused = None;
+            self.process_mut().refused.take_if(|refusal| !refusal.outlasts_work);
         }
         self.scheduler.is_yielding |= self.scheduler.preempts(&mut self.rng);
         true

@@ -20,6 +20,10 @@ const WINDOW: u64 = 8 << 30;
 const WINDOWS: u64 = 2048;
 const LARGE: u64 = 1 << 30;
 const LARGE_END: u64 = GUESTS.end - WINDOWS * WINDOW;
+/// Reservations of this size get an area of their own, in which the hints of smaller mappings are ignored. V8 gives each page of its heap
+/// a random hint, which would leave no gap for the 8 TiB that each MariaDB reserves.
+const HUGE: u64 = 1 << 40;
+const HUGE_AREA: Range<u64> = 36 << 40..62 << 40;
 /// Below this, addresses are left to programs that were built for fixed ones.
 const FIXED_END: u64 = 1 << 32;
 
@@ -31,7 +35,7 @@ pub(super) const fn home_and_heap(space: usize) -> (u64, u64) {
 /// Where a new mapping goes.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Placement {
-    /// At this address if nobody uses it, and otherwise anywhere. 0 is no hint.
+    /// At this address if it is available, and otherwise anywhere. 0 is no hint.
     Near(u64),
     /// Within the first 2 GB.
     Low,
@@ -145,9 +149,17 @@ impl Memory {
     fn place(&self, space: SpaceId, placement: Placement, length: u64) -> Result<u64, Errno> {
         let fits =
             |at: u64| at >= GUESTS.start && at.checked_add(length).is_some_and(|end| end <= GUESTS.end);
+        let is_honoured = |hint: u64| {
+            let is_outside_huge_area = || hint + length <= HUGE_AREA.start || hint >= HUGE_AREA.end;
+            fits(hint) && (length >= HUGE || is_outside_huge_area()) && self.is_unused(&(hint..hint + length))
+        };
+
         let found = match placement {
             Placement::Replace(at) => fits(at).then_some(at),
-            Placement::Near(at) if fits(at) && self.is_unused(&(at..at + length)) => Some(at),
+            Placement::Near(hint) if is_honoured(hint) => Some(hint),
+            Placement::Near(_) if length >= HUGE => {
+                self.gap(FIXED_END..HUGE_AREA.end, length).or_else(|| self.gap(FIXED_END..LARGE_END, length))
+            }
             Placement::Near(_) if length >= LARGE => self.gap(FIXED_END..LARGE_END, length),
             Placement::Near(_) => self.gap(FIXED_END..self.spaces[space.0].home, length),
             Placement::Low => self.gap(1 << 30..2 << 30, length),

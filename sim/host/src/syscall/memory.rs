@@ -101,6 +101,10 @@ pub(super) fn mmap(
         require(length <= MEMORY || has(libc::MAP_NORESERVE) || !is_data && !is_shared, Errno::NOMEM)?;
         let backing = if is_shared { Backing::SharedZeros } else { Backing::Zeros };
         let mapped = k.memory.borrow_mut().map(k.current.space, placement, length, prot, backing, &mut k.fs);
+        // A program may halve its reservation until it fits.
+        if mapped.is_ok() && length >= MEMORY {
+            k.process_mut().refused.take_if(|refusal| refusal.outlasts_work);
+        }
         return mapped.map_err(|error| out_of_addresses(k, error, length));
     };
     require(
@@ -149,6 +153,7 @@ fn out_of_addresses(k: &mut Kernel, error: Errno, length: u64) -> Error {
             ),
             false,
         );
+        k.process_mut().refused.iter_mut().for_each(|refusal| refusal.outlasts_work = true);
     }
     error.into()
 }

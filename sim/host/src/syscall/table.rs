@@ -230,7 +230,7 @@ const NO_SWAP: Support = Inert("Nothing is ever swapped out.");
 
 const MEMORY: &[Syscall] = simulated! { k;
     SYS_mmap(at: Ptr, length: Size, prot: Flags, flags: Flags, fd: Fd, offset: Ptr)
-        Partial("Addresses end at 80 TB. There are no huge pages. `MAP_GROWSDOWN` does not grow.")
+        Partial("Addresses end at 80 TB. Between 36 and 62 TB, only a mapping of 1 TB or more gets the address that it hints at. There are no huge pages. `MAP_GROWSDOWN` does not grow.")
         => memory::mmap(k, at, length, prot, flags, fd, offset);
     SYS_munmap(at: Ptr, length: Size) Full => memory::munmap(k, at, length);
     SYS_mprotect(at: Ptr, length: Size, prot: Flags) Full => memory::mprotect(k, at, length, prot);
