@@ -29,6 +29,11 @@ const SHORTER: &[(&str, &str, &str)] = &[
         "firedrill fuzz --budget 1s --seed-from-commit",
         "time",
     ),
+    (
+        "firedrill fuzz --corpus corpus --until-quiet",
+        "firedrill fuzz --corpus corpus --seeds 0..3 --until-quiet",
+        "time",
+    ),
     ("firedrill fuzz --faults", "firedrill fuzz --seeds 0..2 --faults", "time"),
     (
         "firedrill fuzz --profile promises --seeds 0..200",
