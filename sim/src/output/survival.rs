@@ -8,7 +8,8 @@ use super::results::markdown_cell;
 use super::terminal::style::{BAD, FAINT, GOOD, STRONG, paint};
 use super::terminal::wrap::{hanging, padded, width};
 use crate::analysis::campaign::{Counts, KeptDrill, Standing, Survival};
-use crate::model::text::say::counted;
+use crate::model::scenario::stack::CHECK;
+use crate::model::text::say::{counted, general};
 use crate::running::fuzz::describe_situation;
 
 const TITLE: &str = "What the system survived";
@@ -188,12 +189,16 @@ impl SurvivalTable {
 
     /// The failing cells of each failure. Every cell keeps its own drill, since two bugs can fail the same check.
     fn failures_by_identity(&self) -> Vec<Vec<&FailingCell>> {
+        // The identity of a check has only its name, and not what it has printed.
+        let is_same = |one: &FailingCell, other: &FailingCell| {
+            let says_the_same = !one.identity.starts_with(CHECK.name)
+                || general(&one.headline, &[]) == general(&other.headline, &[]);
+            one.identity == other.identity && !one.identity.is_empty() && says_the_same
+        };
+
         let mut groups: Vec<Vec<&FailingCell>> = Vec::new();
         for cell in &self.failures {
-            match groups
-                .iter_mut()
-                .find(|group| group[0].identity == cell.identity && !cell.identity.is_empty())
-            {
+            match groups.iter_mut().find(|group| is_same(group[0], cell)) {
                 Some(group) => group.push(cell),
                 None => groups.push(vec![cell]),
             }
