@@ -80,9 +80,27 @@ for path in 'first', 'second', 'third':
 }
 
 #[test]
+fn the_kind_of_a_directory_does_not_match_its_files_and_a_finding_is_stale_without_its_kind() {
+    let stack = |when: &str| {
+        Stack::new(&format!(
+            "service.db.program = 'sh db.sh'\n\
+             step = [{{ when = {{ call = 'create', {when} }}, crash = 'db' }}, {{ at = '3s', restart = 'db' }}]\n[finding]\nseeds = 1"
+        ))
+        .with("db.sh", "mkdir -p log-1; sleep 1; echo >log-1/data; echo >log-2; sleep 99")
+    };
+
+    assert_eq!(lines(&stack("file = 'log-*'").run(0), "has created log-1/data").len(), 1);
+    assert_eq!(lines(&stack("kind = 'log-*'").run(0), "has created log-2").len(), 1);
+    assert_eq!(lines(&stack("kind = 'log-*/data'").run(0), "has created log-1/data").len(), 1);
+
+    stack("file = 'gone'").run(0);
+    assert_eq!(stack("kind = 'gone'").run(4)["verdict"], "stale");
+}
+
+#[test]
 fn keys_that_do_not_fit_a_breakpoint_are_refused() {
     for (when, error) in [
-        ("call = 'sync', kind = 'GET /'", "`kind` does not go with `sync`"),
+        ("call = 'send', kind = 'GET /'", "`kind` does not go with `send`"),
         ("call = 'reply', kind = 'GET /', place = 7", "`place` does not go with `kind`"),
         ("call = 'send', follows = 'read'", "`follows` does not go with `send`"),
         ("call = 'send', gap_min = '2s', gap_max = '1s'", "`gap_max` is less than `gap_min`"),
@@ -104,6 +122,14 @@ fn one_round_loses_each_request_and_each_reply_of_a_visit() {
 
     let broken = fuzz(&visits("broken"), "--faults reset --seeds 300..305", 1);
     assert_eq!(cells(&broken, "failed")[..2], ["db lost request", "db lost reply"]);
+
+    // Cells share a message only if their check has printed the same.
+    let mut two_bugs = broken.clone();
+    let mut all = two_bugs["survival"]["cells"].as_array_mut().unwrap().iter_mut();
+    all.find(|cell| cell["situation"] == "lost reply").unwrap()["example"]["headline"] =
+        "an order is there twice".into();
+    let (_, text, _) = visits("").with("report.json", &two_bugs.to_string()).call("merge report.json");
+    assert!(text.contains("an order is there twice\n    lost reply (db)"), "{text}");
 
     let correct = fuzz(&visits(""), "--faults reset --seeds 300..305", 0);
     let lost_reply = cell(&correct, "db", "lost reply");
@@ -178,7 +204,9 @@ fn an_aged_system_is_crashed_in_its_first_compaction_and_the_drill_replays_witho
     assert_eq!(report["survival"]["age"]["ran_us"], 300_000_000);
 
     let name = cell(&report, "app", "crash when aged")["example"]["kept"]["name"].as_str().unwrap();
-    assert_has(&stack.read(&format!("findings/{name}.toml")).into(), "shared_until = ");
+    for part in ["shared_until = ", "kind = \"compacting\""] {
+        assert_has(&stack.read(&format!("findings/{name}.toml")).into(), part);
+    }
     // The first run continues from a snapshot, and the second starts from the set-up.
     stack.json(&format!("replay findings/{name}.json"), 0);
     stack.json(&format!("run findings/{name}.toml --twice"), 1);
@@ -190,7 +218,7 @@ fn an_aged_system_is_crashed_in_its_first_compaction_and_the_drill_replays_witho
 
     fuzz(&journal("", ""), "--seeds 700..707", 0);
     let young = fuzz(&journal("broken", "age = '70s'"), "--seeds 700..707", 0);
-    assert_eq!(young["survival"]["age"]["ran_us"], 70_000_000);
+    assert_eq!([&young["survival"]["age"]["ran_us"], &young["survival"]["age"]["points"]], [70_000_000, 0]);
 }
 
 #[test]

@@ -7,7 +7,7 @@ use crate::analysis::backend::{Head, Outcome, Recording, Settings, StepText, Wor
 use crate::model::outcome::Applied;
 use crate::model::record::trail::happening;
 use crate::model::record::{Event, Record};
-use crate::model::scenario::{DrillSpec, describe};
+use crate::model::scenario::{Breakpoint, DrillSpec, describe};
 use crate::model::text::say::Fact;
 use crate::output::terminal::setting;
 
@@ -29,7 +29,16 @@ pub(crate) fn outcome(scenario: &DrillSpec, engine: &str, mut record: Record) ->
     let steps: Vec<StepText> =
         scenario.steps.iter().map(|step| (describe::step(scenario, step), step.span)).collect();
     let ineffective = record.idle.iter().map(|step| steps[*step].clone()).collect();
-    let wording = Wording { header: header(scenario, record.seed), steps, ineffective, ..Wording::default() };
+    let is_at_point =
+        |step: &usize| Breakpoint::of_step(&scenario.steps[*step]).is_some_and(Breakpoint::names_kind);
+    let at_points = (0..steps.len()).filter(is_at_point).collect();
+    let wording = Wording {
+        header: header(scenario, record.seed),
+        steps,
+        ineffective,
+        at_points,
+        ..Wording::default()
+    };
     let recording = recording(scenario, &mut record);
 
     let settings = Settings::from([("engine".to_owned(), engine.into())]);

@@ -47,6 +47,8 @@ pub struct Wording {
     pub steps: Vec<StepText>,
     /// The steps that changed nothing.
     pub ineffective: Vec<StepText>,
+    /// The positions of the steps that wait for one kind of request or of file.
+    pub(crate) at_points: Vec<usize>,
     /// What else the back end shows of the run, ready to print.
     pub sections: String,
     /// Whether the back end marks [landmarks](crate::model::record::EventKind::Landmark), so that a long timeline has an outline.
@@ -183,7 +185,9 @@ impl Outcome {
             it.warning && it.check == STAYS_UP.name && it.cause.is_some_and(|cause| cause != Cause::Stopped)
         });
         let has_no_effect = record.unfired.len() + self.wording.ineffective.len() >= self.wording.steps.len();
-        if finding.all_steps && !has_given_up || has_no_effect {
+        // Any of its points may be the one that the failure needs, so other steps cannot stand in for it.
+        let lacks_point = record.unfired.iter().any(|step| self.wording.at_points.contains(step));
+        if (finding.all_steps || lacks_point) && !has_given_up || has_no_effect {
             record.basis.miss_by("steps", "a step never fired".to_owned(), Some(Cause::MissedTrigger));
         } else {
             record.basis.warn("steps", "some of them never fired".to_owned());

@@ -11,7 +11,7 @@ use super::unchecked::KeptDrill;
 use super::witness::ControlResult;
 use crate::model::record::basis::FAULTS;
 use crate::model::scenario::MEETS_WORK;
-use crate::model::text::say::time;
+use crate::model::text::say::{counted, time};
 use crate::running::fuzz::{Age, Control, Pair, Rota};
 
 /// The table of one campaign. It is empty for other systems.
@@ -495,6 +495,9 @@ impl Survival {
 
 fn describe_age(age: &Age) -> String {
     let ran = time(Duration::from_secs(age.ran_us / 1_000_000));
+    let found =
+        if age.points == 0 { "no rare file operation".to_owned() } else { counted(age.points, "rare point") };
+
     match &age.failure {
         Some(rule) => format!(
             "Without any fault, the load broke `{rule}` after {ran}, so the system aged no further. Use `run` with a longer `time_limit` to see why."
@@ -502,7 +505,7 @@ fn describe_age(age: &Age) -> String {
         None if age.ran_us == 0 => {
             "The system did not age, because its load is expensive. Set `age` in [fuzz] to crash it in compactions and the like.".to_owned()
         }
-        None if age.is_limited_by_cost => format!("The system aged for {ran}, which used up its budget. `age` in [fuzz] extends that."),
-        None => format!("The system aged for {ran}, in search of rare file operations. `age` in [fuzz] extends that."),
+        None if age.is_limited_by_cost => format!("The system aged for {ran}, which used up its budget, and showed {found}. `age` in [fuzz] extends that."),
+        None => format!("The system aged for {ran}, and showed {found}. `age` in [fuzz] extends that."),
     }
 }

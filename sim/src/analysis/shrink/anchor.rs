@@ -140,7 +140,7 @@ impl<S: Driver> Search<'_, S> {
             if Breakpoint::of_step(&self.best.steps[index]).is_some_and(Breakpoint::names_file) {
                 let needed = self.score.min(self.samples / 3);
                 self.try_edit(needed, |drill| {
-                    Breakpoint::edit(&mut drill.steps[index], |it| it.object.clear())
+                    Breakpoint::edit(&mut drill.steps[index], Breakpoint::forget_file)
                 });
             }
         }

@@ -44,7 +44,8 @@ pub const BREAKPOINT: &[Key] = &[
     key(
         KIND,
         Kind::TEXT,
-        "For `request` and `reply`: the kind of the request, such as \"POST /orders/*/pay\".",
+        "For `request` and `reply`: the kind of the request, such as \"POST /orders/*/pay\". For a call on a file: the last two parts of its path, \
+         with `*` for each word that has a digit, such as \"wal/*.log\".",
     ),
     key(
         PLACE,
@@ -131,6 +132,10 @@ impl Operation {
         !matches!(self, Self::Log | Self::Request | Self::Reply | Self::Clock)
     }
 
+    const fn is_on_file(self) -> bool {
+        self.is_output() && !self.is_on_network()
+    }
+
     /// The key that narrows it down.
     const fn key(self) -> &'static str {
         match self {
@@ -184,6 +189,9 @@ pub enum RequestKind {
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct CallFilter {
     pub(crate) request: Option<RequestKind>,
+    /// As [`file_kind`] gives it. Unlike `file`, it tells a directory from the files in it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) file_kind: Option<String>,
     /// Bounds on the time since the previous matching call of the same host.
     pub(crate) gap_min: Option<Duration>,
     pub(crate) gap_max: Option<Duration>,
@@ -199,7 +207,7 @@ impl CallFilter {
 
     fn read(fields: &Fields<'_>, operation: Operation, problems: &mut Problems) -> Self {
         let fits = |key: &str| match key {
-            KIND => operation.is_of_exchange(),
+            KIND => operation.is_of_exchange() || operation.is_on_file(),
             PLACE => operation.is_of_exchange() && fields.entry(KIND).is_none(),
             _ => operation != Operation::Log,
         };
@@ -214,7 +222,8 @@ impl CallFilter {
                 .help("remove it");
         }
 
-        let kind = fields.text(KIND, problems).map(|kind| RequestKind::Decoded(kind.to_owned()));
+        let kind = fields.text(KIND, problems).map(str::to_owned);
+        let (file_kind, request_kind) = if operation.is_on_file() { (kind, None) } else { (None, kind) };
         let place = fields.count(PLACE, problems).and_then(|place| u16::try_from(place).ok());
         let gap_min = fields.duration(GAP_MIN, problems);
         let gap_max = fields.duration(GAP_MAX, problems);
@@ -224,8 +233,23 @@ impl CallFilter {
                 .add(entry.node.span, "`gap_max` is less than `gap_min`", "no call can match")
                 .help("exchange them");
         }
-        Self { request: kind.or(place.map(RequestKind::Place)), gap_min, gap_max }
+        let request = request_kind.map(RequestKind::Decoded).or(place.map(RequestKind::Place));
+        Self { request, file_kind, gap_min, gap_max }
     }
+}
+
+/// The last two parts of a path, with `*` for each number or id.
+pub(crate) fn file_kind(path: &str) -> String {
+    let tail = path.rmatch_indices('/').nth(1).map_or(path, |(slash, _)| &path[slash + 1..]);
+
+    let mut kind = String::new();
+    for part in tail.split_inclusive(|char: char| !char.is_alphanumeric()) {
+        let word = part.trim_end_matches(|char: char| !char.is_alphanumeric());
+        let varies = word.contains(char::is_numeric);
+        kind.push_str(if varies { "*" } else { word });
+        kind.push_str(&part[word.len()..]);
+    }
+    kind
 }
 
 /// What a step waits for.
@@ -292,14 +316,32 @@ impl Breakpoint {
     }
 
     pub(crate) fn names_file(&self) -> bool {
-        self.operation.key() == "file" && !self.object.is_empty()
+        self.operation.is_on_file() && (!self.object.is_empty() || self.filter.file_kind.is_some())
+    }
+
+    pub(crate) fn forget_file(&mut self) {
+        self.object.clear();
+        self.filter.file_kind = None;
+    }
+
+    /// Makes a breakpoint whose `file` is a [`file_kind`] wait for that kind alone.
+    pub(crate) fn at_file_kind(mut self) -> Self {
+        if self.names_file() {
+            self.filter.file_kind = Some(std::mem::take(&mut self.object));
+        }
+        self
+    }
+
+    /// Whether it waits for one kind of request or of file.
+    pub(crate) const fn names_kind(&self) -> bool {
+        self.filter.request.is_some() || self.filter.file_kind.is_some()
     }
 
     /// Whether it is about such operations of this host.
     pub(crate) fn watches(&self, host: HostIx, operation: Operation) -> bool {
         let is_any = self.operation == Operation::Any
             && operation.is_output()
-            && (self.object.is_empty() || !operation.is_on_network());
+            && (!self.names_file() || !operation.is_on_network());
         (self.operation == operation || is_any) && (self.on.is_empty() || self.on.contains(&host.0))
     }
 
@@ -308,6 +350,10 @@ impl Breakpoint {
         if self.operation.is_on_network() || self.operation == Operation::Clock {
             return self.object.is_empty() || self.object == object;
         }
+        if self.filter.file_kind.as_ref().is_some_and(|kind| *kind != file_kind(object)) {
+            return false;
+        }
+
         let mut parts = self.object.trim_start_matches("./").split('*');
         parts.try_fold(object, |rest, part| Some(rest.split_once(part)?.1)).is_some()
     }
@@ -387,6 +433,7 @@ impl Breakpoint {
             (*operation != Operation::Log).then(|| (CALL, Written::text(operation.name()))),
             (!self.object.is_empty()).then_some((operation.key(), object)),
             request,
+            filter.file_kind.as_ref().map(|kind| (KIND, Written::text(kind))),
             filter.gap_min.map(|gap| (GAP_MIN, Written::duration(gap))),
             filter.gap_max.map(|gap| (GAP_MAX, Written::duration(gap))),
             (*nth > 1).then(|| ("nth", Written::number(*nth))),
@@ -408,6 +455,7 @@ impl Breakpoint {
             }),
             GAP_MIN => self.filter.gap_min.map(say::time),
             GAP_MAX => self.filter.gap_max.map(say::time),
+            "file" if self.filter.file_kind.is_some() => self.filter.file_kind.clone(),
             "nth" => (self.nth > 1).then(|| self.nth.to_string()),
             "on" => (!self.on.is_empty()).then(|| say::names(self.on.iter().map(|host| name(HostIx(*host))))),
             "from" => self.from.map(say::time),

@@ -44,10 +44,10 @@ use std::path::Path;
 pub use action::Action;
 pub use args::{Args, Target, Value};
 pub use belief::{Belief, Sort};
-pub(crate) use breakpoint::CallFilter;
 #[doc(hidden)]
 pub use breakpoint::{BREAKPOINT, Operation, RequestKind};
 pub use breakpoint::{Breakpoint, Trigger};
+pub(crate) use breakpoint::{CallFilter, file_kind};
 pub(crate) use breakpoint::{LOG, earliest_with_breakpoints};
 pub use claim::{CLAIM, Claim, Wanted, claim};
 pub use clients::{CLIENTS, ClientLoad};

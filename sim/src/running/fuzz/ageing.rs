@@ -48,7 +48,7 @@ impl Survey {
         let mut wanted = asked_for.unwrap_or(FIRST_AGE);
         let mut length = asked_for.unwrap_or_else(|| wanted.min(affordable(Duration::ZERO, cost, surveyed)));
         let mut spent = Duration::ZERO;
-        let mut age = Age { ran_us: 0, is_limited_by_cost: true, failure: None };
+        let mut age = Age { ran_us: 0, is_limited_by_cost: true, points: 0, failure: None };
 
         // A run that is hardly longer than the last one would show nothing new.
         while asked_for.is_some() || length >= surveyed.max(Duration::from_micros(age.ran_us)) * 2 {
@@ -63,6 +63,7 @@ impl Survey {
             age = Age {
                 ran_us: micros(ran),
                 is_limited_by_cost: length < wanted,
+                points: self.rare_points.len(),
                 failure: failure.map(|failure| identity::rule(&failure).to_owned()),
             };
 
@@ -150,7 +151,8 @@ impl RareMoment {
             nth: 1,
             from: Some(from),
             on: vec![call.host],
-        };
+        }
+        .at_file_kind();
 
         let counted = earlier.iter().rev().take_while(|other| other.at_us >= micros(from));
         let matches = |other: &&&Call| {

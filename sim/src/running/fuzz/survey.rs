@@ -69,6 +69,9 @@ pub(crate) struct Age {
     pub(crate) ran_us: u64,
     /// Whether the budget ended it, and not the lack of new points or the file's `age`.
     pub(crate) is_limited_by_cost: bool,
+    /// How many rare points it has shown.
+    #[serde(default)]
+    pub(crate) points: usize,
     /// The rule that broke without any fault, and ended it early.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) failure: Option<String>,
@@ -367,15 +370,7 @@ pub(crate) fn shape(Call { operation, object, .. }: &Call) -> String {
     if operation.is_on_network() || *operation == Operation::Clock {
         return object.clone();
     }
-    let tail = object.rmatch_indices('/').nth(1).map_or(&**object, |(slash, _)| &object[slash + 1..]);
-    let mut shape = String::new();
-    for part in tail.split_inclusive(|char: char| !char.is_alphanumeric()) {
-        let word = part.trim_end_matches(|char: char| !char.is_alphanumeric());
-        let varies = word.contains(char::is_numeric);
-        shape.push_str(if varies { "*" } else { word });
-        shape.push_str(&part[word.len()..]);
-    }
-    shape
+    crate::model::scenario::file_kind(object)
 }
 
 /// The longest run of words in a line that has no number and no host in it.

@@ -227,7 +227,7 @@ impl<'a> Aim<'a> {
             from: Some(from),
             on,
         };
-        Start::AfterEvent(Trigger::Breakpoint(breakpoint), whole_millis(delay))
+        Start::AfterEvent(Trigger::Breakpoint(breakpoint.at_file_kind()), whole_millis(delay))
     }
 }
 
