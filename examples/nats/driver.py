@@ -12,7 +12,8 @@ async def perform(op: dict[str, Any]) -> list[int] | None:
     async with await nats.connect(op["node"], allow_reconnect=False) as connection:
         stream = connection.jetstream()
         if op["op"] == "append":
-            await stream.publish("log", str(op["value"]).encode())
+            # During a partition, a server routes a message to the old leader too, which may append it again later.
+            await stream.publish("log", str(op["value"]).encode(), headers={"Nats-Msg-Id": str(op["value"])})
             return None
         # A deposed leader answers reads too. An empty message needs a quorum, and so finds the true end.
         end = await stream.publish("log", b"")
