@@ -152,6 +152,28 @@ def snapshots():
     listen(answer)
 
 
+def grows():
+    """Syncs a header with the length of its file for each request, and doubles the file after 200. If broken, one sync covers both."""
+    store = os.open("store", os.O_CREAT | os.O_RDWR)
+    if not os.fstat(store).st_size:
+        os.ftruncate(store, 4096)
+        os.sync()
+    if int.from_bytes(os.pread(store, 8, 0), "big") > os.fstat(store).st_size:
+        mark("broken")
+    requests = itertools.count(1)
+
+    def answer(_line):
+        if next(requests) == 200:
+            os.ftruncate(store, os.fstat(store).st_size * 2)
+            if not IS_BROKEN:
+                os.fsync(store)
+        os.pwrite(store, os.fstat(store).st_size.to_bytes(8, "big"), 0)
+        os.fsync(store)
+        return "ok"
+
+    listen(answer)
+
+
 def relay():
     """Gives up its database after five silent minutes: for ever if broken, and otherwise by an exit."""
     db = Connection("db")

@@ -223,6 +223,27 @@ fn an_aged_system_is_crashed_in_its_first_compaction_and_the_drill_replays_witho
 
 #[test]
 #[ignore = "slow"]
+fn every_round_lets_a_header_reach_the_disk_before_the_growth_of_its_file_unless_the_file_sets_a_fate() {
+    if !has_python() {
+        return;
+    }
+
+    let grows = |defect: &str| {
+        let stack = edited(journal(defect, ""), "points.py journal", "points.py grows");
+        edited(stack, "faults = ['crash']", "faults = ['kill']")
+    };
+    for first in [1000, 1100, 1200] {
+        let report = fuzz(&grows("broken"), &format!("--seeds {first}..{}", first + 17), 1);
+        assert_eq!(cells(&report, "failed"), ["app power loss when aged"]);
+    }
+
+    fuzz(&grows(""), "--seeds 1000..1017", 0);
+    let loses_all = edited(grows("broken"), "[service.app]\n", "[service.app]\npower_loss = 'lost'\n");
+    fuzz(&loses_all, "--seeds 1000..1017", 0);
+}
+
+#[test]
+#[ignore = "slow"]
 fn an_aged_drill_cuts_the_power_of_all_hosts_that_share_a_volume() {
     if !has_python() || !has_busybox() {
         return;

@@ -72,6 +72,19 @@ fn signal(name: &str, process: u32) {
 }
 
 #[test]
+fn explain_shows_the_failure_before_it_plays_further_runs() {
+    let stack = fears_a_restart("{ at = '1s', stop = 'app' }, { at = '2s', restart = 'app' }");
+    let mut explain = command(&stack, "explain stack.toml -j1");
+    let output = explain.env("FIREDRILL_STRACE", "/dev/stdout").output().unwrap();
+
+    let text = String::from_utf8_lossy(&output.stdout);
+    let (before, after) = text.split_once("\"sound\" failed").unwrap();
+    let checks =
+        |part: &str| part.lines().filter(|line| line.contains("execve(") && line.contains("/wc")).count();
+    assert!(checks(before) >= 1 && checks(before) < checks(after), "{text}");
+}
+
+#[test]
 fn explain_plays_one_shared_set_up_and_one_for_the_determinism_check() {
     let stack = fears_a_restart("{ at = '1s', stop = 'app' }, { at = '2s', restart = 'app' }");
     let finding = stack.read("stack.toml") + "\nfinding.seeds = 3";

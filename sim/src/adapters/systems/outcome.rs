@@ -8,7 +8,7 @@ use crate::model::outcome::Applied;
 use crate::model::record::trail::happening;
 use crate::model::record::{Event, Record};
 use crate::model::scenario::{Breakpoint, DrillSpec, describe};
-use crate::model::text::say::Fact;
+use crate::model::text::say::{Fact, span};
 use crate::output::terminal::setting;
 
 pub(crate) fn head(scenario: &DrillSpec) -> Head {
@@ -63,10 +63,15 @@ fn recording(scenario: &DrillSpec, record: &mut Record) -> Recording {
 }
 
 fn header(scenario: &DrillSpec, seed: u64) -> Vec<Fact> {
+    let limit = span(scenario.time_limit);
+    let faults_end = match scenario.ends_after {
+        Some(delay) => format!("{} after the last step, or at {limit}", span(delay)),
+        None => format!("at {limit}"),
+    };
     vec![
         ("seed", seed.to_string()),
         ("nodes", setting::nodes(&head(scenario).hosts)),
         ("network", setting::network(&scenario.net)),
-        ("faults end", format!("at {}", crate::model::text::say::span(scenario.time_limit))),
+        ("faults end", faults_end),
     ]
 }

@@ -27,6 +27,38 @@ const SYNCED_WITHIN_US: u64 = 50_000;
 const LEAD_US: u64 = 1_000_000;
 /// How long a drill goes on after its restart.
 pub(super) const AFTER_RARE_CALL: Duration = Duration::from_secs(5);
+/// The values of `power_loss` that the power losses at one point take in turn. `None` leaves the outcome to the seed.
+///
+/// A point gets few tries, and a random outcome seldom has later writes on the disk without earlier ones. The length is coprime to every
+/// number of moments, so each moment meets each fate.
+pub(super) const FATES: [Option<&str>; 5] = [Some("overwrites"), None, Some("lost"), Some("torn"), None];
+
+/// What one aged drill strikes.
+#[derive(Clone, Copy)]
+pub(super) struct AgedTurn<'a> {
+    /// The position of its point.
+    pub(super) position: usize,
+    pub(super) moment: &'a RareMoment,
+    /// An element of [`FATES`], for a drill that cuts the power.
+    pub(super) fate: Option<&'static str>,
+}
+
+impl<'a> AgedTurn<'a> {
+    /// The turn of the drill with this number, among those that go through `points`.
+    pub(super) fn new(points: &[&'a RarePoint], number: u64) -> Self {
+        let index_in = |number: u64, length: usize| {
+            usize::try_from(number % length as u64).expect("it is less than a length")
+        };
+
+        let position = index_in(number, points.len());
+        let pass = number / points.len() as u64;
+        let moments = &points[position].moments;
+
+        // With many points a round has one pass, which should still have every fate.
+        let fate = FATES[(index_in(pass, FATES.len()) + position) % FATES.len()];
+        Self { position, moment: &moments[index_in(pass, moments.len())], fate }
+    }
+}
 
 impl Survey {
     /// Finds the rare points of these hosts. `cost` is that of the survey, and `play` has to keep the calls.

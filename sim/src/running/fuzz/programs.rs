@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use firedrill_world::Seed;
 
-use super::ageing::AFTER_RARE_CALL;
+use super::ageing::{AFTER_RARE_CALL, AgedTurn};
 use super::aimed::{self, Aim, Episode};
 use super::draw::{Draw, calm_ms, in_order};
 use super::rota::{Pair, Rota};
@@ -13,7 +13,7 @@ use super::settings::HostSettings;
 use super::situations::Course;
 use super::stack;
 use super::strikes::Strikes;
-use super::survey::{RareMoment, Survey};
+use super::survey::Survey;
 use super::timed::millis;
 use crate::model::file::{Table, values};
 use crate::model::scenario::{
@@ -36,15 +36,15 @@ pub(super) fn add_steps(
     let number = turn.map_or(0, |turn| turn.number);
 
     if let Some((pair, survey)) = in_turn.zip(survey)
-        && let Some((position, moment)) = rare_moment(pair, survey, number)
+        && let Some(aged) = aged_turn(pair, survey, number)
     {
         let draw = Draw { rng: Seed::from_u64(drill.seed).rng(), words };
         let mut aim = Aim::new(&draw, drill, drill.stack.as_ref(), (survey, tuning), Duration::ZERO);
-        let strikes = aim.strike_when_aged(pair, moment, position);
+        let strikes = aim.strike_when_aged(pair, aged);
 
-        drill.shared_until = Some(Duration::from_millis(millis(moment.at)));
+        drill.shared_until = Some(Duration::from_millis(millis(aged.moment.at)));
         // After an edit to the program, the call may come much later.
-        drill.time_limit = Duration::from_secs(moment.at.as_secs() * 3 + 60);
+        drill.time_limit = Duration::from_secs(aged.moment.at.as_secs() * 3 + 60);
         drill.ends_after = Some(AFTER_RARE_CALL);
         return add_strikes(drill, pair, strikes);
     }
@@ -82,19 +82,10 @@ fn add_strikes(drill: &mut DrillSpec, pair: &Pair, Strikes { episodes, points }:
     drill.purpose = Some(Purpose { points, ..pair.purpose() });
 }
 
-/// For an aged pair, the position of the point that its drill of this number strikes, and the moment.
-fn rare_moment<'a>(pair: &Pair, survey: &'a Survey, number: u64) -> Option<(usize, &'a RareMoment)> {
-    if pair.situation.course != Course::Aged {
-        return None;
-    }
-    let index_in = |number: u64, length: usize| {
-        usize::try_from(number % length as u64).expect("it is less than a length")
-    };
-
-    let points = survey.rare_points_of(&pair.hosts);
-    let position = index_in(number, points.len());
-    let moments = &points[position].moments;
-    Some((position, &moments[index_in(number / points.len() as u64, moments.len())]))
+/// For an aged pair, what its drill of this number strikes.
+fn aged_turn<'a>(pair: &Pair, survey: &'a Survey, number: u64) -> Option<AgedTurn<'a>> {
+    (pair.situation.course == Course::Aged)
+        .then(|| AgedTurn::new(&survey.rare_points_of(&pair.hosts), number))
 }
 
 /// The order in which a campaign plays the seeds of a round.
@@ -121,8 +112,7 @@ impl SeedOrder {
         };
 
         let pair = &self.pairs[turn.pair];
-        let age =
-            rare_moment(pair, &self.survey, turn.number).map_or(Duration::ZERO, |(_, moment)| moment.at);
+        let age = aged_turn(pair, &self.survey, turn.number).map_or(Duration::ZERO, |aged| aged.moment.at);
         Priority { setup, rank: pair.situation.rank(), age }
     }
 }

@@ -7,6 +7,7 @@
 
 use std::time::Duration;
 
+use super::ageing::FATES;
 use super::situations::{Course, Situation};
 
 /// Without a dependency, a server is under test, and its bugs often need several kinds of fault. Mixed drills then fill a round up to
@@ -29,9 +30,10 @@ pub(super) struct Pace {
 
 impl Pace {
     pub(super) fn new(situation: &Situation, points: usize, strikes_max: u32) -> Self {
-        // What a power loss leaves on the disk is a matter of luck, so one try says little.
-        let tries = if situation.course == Course::Aged && situation.verbs == ["kill"] { 6 } else { 1 };
-        let wanted = points as u64 * tries;
+        // A power loss can leave many different states on the disk, so one try says little.
+        let tries =
+            if situation.course == Course::Aged && situation.verbs == ["kill"] { FATES.len() } else { 1 };
+        let wanted = (points * tries) as u64;
 
         let turns = wanted.div_ceil(strikes_max.into()).clamp(1, situation.turns_max);
         let strikes = u32::try_from(wanted.div_ceil(turns)).unwrap_or(u32::MAX);

@@ -14,6 +14,8 @@ pub(super) struct HostSettings<'a> {
     pub(super) survives: Vec<&'a str>,
     /// Whether it may lose all its data.
     pub(super) is_disposable: bool,
+    /// Whether the file says what a power loss does to its unsynced data.
+    pub(super) sets_power_loss: bool,
 }
 
 impl<'a> HostSettings<'a> {
@@ -29,13 +31,16 @@ impl<'a> HostSettings<'a> {
                 if let Value::Text(name) = &node.value { Some(name.as_str()) } else { None }
             });
             let service = scenario.stack.as_ref().and_then(|stack| stack.service_of(HostIx(index)));
-            let of_service = service.and_then(|service| service.table.get("disposable"));
-            let disposable = of_service.map(|entry| &entry.node.value).or(value("disposable"));
+            let of_service_or_host = |key| {
+                let of_service = service.and_then(|service| service.table.get(key));
+                of_service.map(|entry| &entry.node.value).or(value(key))
+            };
 
             Self {
                 ends: value("ends") == Some(&Value::Bool(true)),
                 survives: survives.collect(),
-                is_disposable: disposable == Some(&Value::Bool(true)),
+                is_disposable: of_service_or_host("disposable") == Some(&Value::Bool(true)),
+                sets_power_loss: of_service_or_host("power_loss").is_some(),
             }
         })
     }

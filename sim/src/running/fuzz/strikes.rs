@@ -6,12 +6,15 @@ use std::time::Duration;
 use firedrill_world::HostIx;
 
 use super::activity::Routine;
+use super::ageing::AgedTurn;
 use super::aimed::{Aim, Episode};
 use super::draw::{GOES_DOWN, GONE_AFTER, at};
 use super::rota::Pair;
+use super::settings::HostSettings;
 use super::situations::{Course, Replicas};
-use super::survey::{Phase, RareMoment};
+use super::survey::Phase;
 use super::timing::Slot;
+use crate::model::file::Table;
 use crate::model::ordering::OrderByKey;
 use crate::model::scenario::{
     Action, Breakpoint, CallFilter, Operation, Start, Step, StepIx, Target, Trigger, Value,
@@ -93,14 +96,25 @@ impl<'a> Aim<'a> {
         strikes
     }
 
-    /// The only strike of an aged drill. `position` is that of its point.
-    pub(super) fn strike_when_aged(&mut self, pair: &Pair, moment: &RareMoment, position: usize) -> Strikes {
+    /// The only strike of an aged drill.
+    pub(super) fn strike_when_aged(&mut self, pair: &Pair, turn: AgedTurn<'_>) -> Strikes {
+        let AgedTurn { position, moment, fate } = turn;
         let start = Start::AfterEvent(Trigger::Breakpoint(moment.breakpoint.clone()), moment.delay);
 
         let hosts = if pair.volume_sharers.is_empty() { vec![moment.host] } else { with_sharers(pair) };
 
+        let mut settings = (0..).map(HostIx).zip(HostSettings::of_all(self.drill));
+        let has_own_fate = settings.any(|(host, settings)| hosts.contains(&host) && settings.sets_power_loss);
+        let fate = fate.filter(|_| pair.verb.name == "kill" && !has_own_fate);
+
         let mut strike = Strike::default();
         self.fault(&mut strike, pair, start, Target::Hosts(hosts), GONE_AFTER);
+
+        let restart = strike.0.iter_mut().find(|step| step.action.is("restart"));
+        if let Some((restart, fate)) = restart.zip(fate) {
+            let config = Table::parse(&format!("power_loss = '{fate}'")).expect("this is a table");
+            restart.action = restart.action.clone().with("config", Value::Config(config));
+        }
 
         let mut strikes = Strikes::default();
         strikes.add(strike, Some(position));

@@ -34,6 +34,8 @@ pub(crate) enum Fate {
     Kept,
     /// Names survive, and every second sector of data does.
     Torn,
+    /// Data that replaced other data survives. Changes of lengths and names do not.
+    Overwrites,
     /// Each file and each directory draws its own, and the draws differ after each change of the disk.
     Mixed,
 }
@@ -144,7 +146,7 @@ impl Lost {
 /// How many of so many changes have reached a disk that lost power.
 fn reached(changes: usize, fate: Fate, rng: &mut Rng) -> usize {
     match (fate, rng.between(0, 2)) {
-        (Fate::Lost, _) | (Fate::Mixed, 0) => 0,
+        (Fate::Lost | Fate::Overwrites, _) | (Fate::Mixed, 0) => 0,
         (Fate::Mixed, 1) => rng.between(0, changes as u64) as usize,
         (Fate::Kept | Fate::Torn | Fate::Mixed, _) => changes,
     }
@@ -192,7 +194,7 @@ impl Choices for Draws {
     fn lags(&mut self, _: &Change, _: u64) -> bool {
         match self.fate {
             Fate::Lost => true,
-            Fate::Kept => false,
+            Fate::Kept | Fate::Overwrites => false,
             Fate::Mixed => self.rng.chance_ppm(self.lag_ppm),
             Fate::Torn => {
                 self.was_lost = !self.was_lost;
@@ -202,7 +204,7 @@ impl Choices for Draws {
     }
 
     fn leads(&mut self, _: &Change, _: u64) -> bool {
-        self.lead_ppm > 0 && self.rng.chance_ppm(self.lead_ppm)
+        self.fate == Fate::Overwrites || self.lead_ppm > 0 && self.rng.chance_ppm(self.lead_ppm)
     }
 }
 

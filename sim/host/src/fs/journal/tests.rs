@@ -222,11 +222,33 @@ fn each_sector_is_as_at_some_moment_since_the_file_was_synced() {
 }
 
 #[test]
+fn overwrites_can_survive_without_the_growth_that_came_before_them() {
+    let real = real_files("overwrites");
+    for seed in 0..20 {
+        let (mut fs, top) = over_real_files(&real);
+        let file = fs.lookup(top, b"b").unwrap();
+        let length = fs.length(file);
+
+        fs.resize(file, length + 8192);
+        fs.write(file, length, &[2; 4096]).unwrap();
+        fs.write(file, 0, &[1; 8]).unwrap();
+        fs.lose_power(Promises::Posix, Some(Fate::Overwrites), &mut Seed::from_u64(seed).rng());
+
+        assert_eq!(fs.length(file), length);
+        assert_eq!(fs.peek(file, 0, 8), [1; 8]);
+    }
+    fs::remove_dir_all(real).unwrap();
+}
+
+#[test]
 fn a_chosen_fate_holds_for_every_seed() {
     let real = real_files("fates");
-    for (fate, new_bytes, has_name) in
-        [(Fate::Lost, 0, false), (Fate::Kept, 1024, true), (Fate::Torn, 512, true)]
-    {
+    for (fate, new_bytes, has_name) in [
+        (Fate::Lost, 0, false),
+        (Fate::Kept, 1024, true),
+        (Fate::Torn, 512, true),
+        (Fate::Overwrites, 1024, false),
+    ] {
         for seed in 0..20 {
             let (mut fs, top) = over_real_files(&real);
             let file = fs.lookup(top, b"b").unwrap();

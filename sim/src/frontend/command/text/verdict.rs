@@ -9,6 +9,7 @@ use crate::frontend::command::called::{divergence_advice, is_test};
 use crate::frontend::command::played::Played;
 use crate::model::record::basis::Skipped;
 use crate::model::record::{BrokenRule, Conclusion, Record};
+use crate::model::scenario::RESUMES;
 use crate::model::scenario::stack::SETUP;
 use crate::model::text::say::{self, count, moment, span};
 use crate::output::terminal::style::{BAD, FAINT, GOOD, STRONG, bytes, paint, plural, ratio};
@@ -232,7 +233,9 @@ fn broken(f: &mut fmt::Formatter<'_>, played: &Played, violation: &BrokenRule, c
 
     let mut when = moment(violation.at_us);
     let limit_us = record.recovers_within_us;
-    if violation.liveness && violation.oracle != SETUP.name && violation.at_us >= limit_us && limit_us > 0 {
+    // These two rules have time limits of their own, which their facts state.
+    let has_own_limit = [SETUP.name, RESUMES.name].iter().any(|name| violation.oracle == *name);
+    if violation.liveness && !has_own_limit && violation.at_us >= limit_us && limit_us > 0 {
         when.push_str(&format!(": did not recover within {}", span(Duration::from_micros(limit_us))));
     }
     lines.push(("when", when));
