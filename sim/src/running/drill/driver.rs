@@ -15,7 +15,7 @@ use super::snapshot::{self, Snapshot};
 use crate::model::file::{Report, Resolver};
 use crate::model::record::Record;
 use crate::model::scenario::stack::FaultVerb;
-use crate::model::scenario::{Dialect, DrillSpec, FuzzOptions};
+use crate::model::scenario::{Dialect, DrillSpec, FuzzOptions, Start, Step, Trigger};
 use crate::running::fuzz::{Recovery, Rota, Survey, TestPairs, drawn, possible_faults, spare};
 use crate::running::inspect::{Evidence, Look, Repair};
 use crate::running::stop::{SharedFlag, Stop};
@@ -198,6 +198,12 @@ pub(crate) fn random_drills<S: Driver>(
     Box::new(move |seed| {
         let mut drill = drawn(seed, &words, like.as_ref(), &tuning, survey.as_ref());
         spare(&mut drill, &spared, &words);
+
+        let counts_from_earlier_step = |(index, step): (usize, &Step<Trigger>)| !matches!(step.start, Start::AfterStep(before, _) if before.0 >= index);
+        debug_assert!(
+            drill.steps.iter().enumerate().all(counts_from_earlier_step),
+            "a drawn drill has to be a valid file"
+        );
         drill
     })
 }

@@ -281,6 +281,18 @@ fn in_some_drawn_drills_settings_differ_and_change() {
 }
 
 #[test]
+fn sparing_a_host_keeps_each_step_behind_the_one_that_it_counts_from() {
+    let steps = "step = [{ at = '1s', kill = 'c' }, { after = '1s', restart = 'c' }, \
+        { at = '3s', kill = 'b' }, { after = '1s', restart = 'b' }]";
+    let mut drill = read(steps).unwrap_or_else(|report| panic!("{report}"));
+    fuzz::spare(&mut drill, &[firedrill_world::HostIx(2)], Words::<Pulse>::of_system().dialect());
+
+    let text = drill.to_toml("");
+    assert!(text.contains("kill = \"b\"\n\n[[step]]\nafter = \"1s\"\nrestart = \"b\""), "{text}");
+    assert!(!text.contains("when"), "{text}");
+}
+
+#[test]
 fn settings_that_do_not_matter_go_when_a_drill_is_shrunk() {
     let drill = "[config_for.a]\nvotes = false\n[config_for.c]\nvotes = true\n\
         [[step]]\nat = \"2s\"\nrestart = { target = \"a\", config = { votes = false } }\n\

@@ -6,7 +6,7 @@ use std::time::Duration;
 use firedrill_world::{HostIx, Seed};
 
 use super::draw::{at, fells, may_give_up, may_lose_quorum};
-use crate::model::scenario::{Action, Dialect, DrillSpec, Start, Target};
+use crate::model::scenario::{Action, Dialect, DrillSpec, Start, Step, Target, Trigger, without_steps};
 
 /// Aims the faults that end a program away from the `spared` hosts. Targets become names, so that the drill is still a file.
 pub(crate) fn spare(drill: &mut DrillSpec, spared: &[HostIx], words: &Dialect) {
@@ -32,7 +32,7 @@ pub(crate) fn spare(drill: &mut DrillSpec, spared: &[HostIx], words: &Dialect) {
     let mut rng = Seed::from_u64(drill.seed).fork("spare").rng();
     // A host is `unsure` if nobody knows when it goes down.
     let (mut down, mut unsure) = (BTreeSet::new(), BTreeSet::new());
-    drill.steps.retain_mut(|step| {
+    let retarget = |step: &mut Step<Trigger>| {
         let verb = step.action.verb.name;
         let Some(target) = step.action.args.targets_mut().next().filter(|_| verb == "restart" || fells(verb))
         else {
@@ -62,9 +62,13 @@ pub(crate) fn spare(drill: &mut DrillSpec, spared: &[HostIx], words: &Dialect) {
         }
         *target = Target::Hosts(struck.clone());
         !struck.is_empty()
-    });
+    };
+    let has_target: Vec<bool> = drill.steps.iter_mut().map(retarget).collect();
     let missing: Vec<HostIx> = down.union(&unsure).copied().collect();
     let end = last(Target::Hosts(missing.clone()));
+
+    // Later steps count from earlier ones by their positions.
+    *drill = without_steps(drill, |index| has_target[index]);
     if !missing.is_empty() && drill.steps.last().is_none_or(|step| step.start != end.start) {
         drill.steps.push(end);
     }

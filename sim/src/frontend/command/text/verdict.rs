@@ -234,7 +234,7 @@ fn broken(f: &mut fmt::Formatter<'_>, played: &Played, violation: &BrokenRule, c
     let mut when = moment(violation.at_us);
     let limit_us = record.recovers_within_us;
     // These two rules have time limits of their own, which their facts state.
-    let has_own_limit = [SETUP.name, RESUMES.name].iter().any(|name| violation.oracle == *name);
+    let has_own_limit = [SETUP.name, RESUMES.name].contains(&violation.oracle);
     if violation.liveness && !has_own_limit && violation.at_us >= limit_us && limit_us > 0 {
         when.push_str(&format!(": did not recover within {}", span(Duration::from_micros(limit_us))));
     }
