@@ -1,5 +1,7 @@
 //! Campaigns go through the points of each service, age it, and leave its dependencies silent for long.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
 use super::images::has_busybox;
@@ -95,6 +97,9 @@ fn the_kind_of_a_directory_does_not_match_its_files_and_a_finding_is_stale_witho
 
     stack("file = 'gone'").run(0);
     assert_eq!(stack("kind = 'gone'").run(4)["verdict"], "stale");
+
+    let (_, text, _) = stack("kind = 'gone'").call("run stack.toml");
+    assert!(text.contains("came instead: log-*\n") && text.contains("came instead: log-*/data\n"), "{text}");
 }
 
 #[test]
@@ -135,6 +140,14 @@ fn one_round_loses_each_request_and_each_reply_of_a_visit() {
     let lost_reply = cell(&correct, "db", "lost reply");
     assert_eq!(lost_reply["points"], 16);
     assert_eq!(lost_reply["tried_points"].as_array().unwrap().len(), 16);
+
+    let names: BTreeSet<_> =
+        lost_reply["point_names"].as_array().unwrap().iter().flat_map(Value::as_str).collect();
+    assert_eq!(names.len(), 16, "{names:?}");
+    assert!(
+        names.iter().all(|name| name.starts_with("reply ") && name.ends_with("at port 7000 on db")),
+        "{names:?}"
+    );
 }
 
 #[test]

@@ -46,6 +46,9 @@ struct Entry {
     is_slow: bool,
     text: String,
     why_not_tried: Option<String>,
+    /// The points of the cell, a line each.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    points: Option<String>,
     /// The seed of its [`FailingCell`]. A page cannot represent every seed as a number.
     seed: Option<String>,
 }
@@ -92,7 +95,7 @@ impl Entry {
         };
         let is_slow = matches!(counts.standing(), Standing::Survived | Standing::PartlyTried)
             && counts.resumed_after_us > Some(SLOW_US);
-        Self { standing: counts.standing(), is_slow, text, why_not_tried: None, seed: None }
+        Self { standing: counts.standing(), is_slow, text, why_not_tried: None, points: None, seed: None }
     }
 
     fn painted(&self, cells: usize) -> String {
@@ -279,5 +282,10 @@ fn entry(survival: &Survival, service: &str, situation: &str) -> Option<Entry> {
     let cell = &survival.cells[survival.position(service, situation)?];
     let seed = cell.example.as_ref().map(|example| example.seed.to_string());
     let points = cell.points.map(|all| (cell.tried_points.len(), all));
-    Some(Entry { why_not_tried: survival.why_not_tried(cell), seed, ..Entry::of(cell.counts, points) })
+    Some(Entry {
+        why_not_tried: survival.why_not_tried(cell),
+        points: cell.list_points(),
+        seed,
+        ..Entry::of(cell.counts, points)
+    })
 }

@@ -53,6 +53,9 @@ pub(crate) struct Cell {
     pub(crate) points: Option<usize>,
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(crate) tried_points: BTreeSet<usize>,
+    /// Its points in words, by position.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    point_names: Vec<String>,
     /// Why the file rules it out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     obstacle: Option<String>,
@@ -266,6 +269,17 @@ impl Cell {
         counts.inconclusive += counts.partly_tried;
     }
 
+    /// Its points, a line each. `None` if it has none.
+    pub(crate) fn list_points(&self) -> Option<String> {
+        let line = |(position, name): (usize, &String)| {
+            let state = if self.tried_points.contains(&position) { "survived" } else { "open" };
+            format!("{state}: {name}")
+        };
+        let lines: Vec<String> = self.point_names.iter().enumerate().map(line).collect();
+
+        (!lines.is_empty()).then(|| lines.join("\n"))
+    }
+
     /// Why none of its drills can count as survived.
     fn lack(&self) -> Option<Doubt> {
         if self.unnoticed.is_some() {
@@ -291,6 +305,9 @@ impl Survival {
                 if results.clone().any(|result| result.noticed) { None } else { results.next().cloned() }
             };
             cell.unnoticed = lists.iter().find_map(unnoticed);
+        }
+        for (cell, pair) in survival.cells.iter_mut().zip(&pairs) {
+            cell.point_names = rota.point_names(pair);
         }
 
         Self {
@@ -324,6 +341,7 @@ impl Survival {
             counts: Counts::default(),
             points: Some(pair.points).filter(|points| *points > 0),
             tried_points: BTreeSet::new(),
+            point_names: Vec::new(),
             obstacle: pair.obstacle.map(str::to_owned),
             unnoticed: None,
             spared_sharer: pair.spared_sharer.clone(),
@@ -427,7 +445,8 @@ impl Survival {
         }
         if self.cells.iter().any(|cell| cell.counts.standing() == Standing::PartlyTried) {
             caveats.push(format!(
-                "Cells that are partly tried go on with their next points in each further round of {} seeds.",
+                "Cells that are partly tried go on with their next points in each further round of {} seeds. \
+                 The page of --report and the JSON report name the points.",
                 self.round
             ));
         }

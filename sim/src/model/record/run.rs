@@ -51,6 +51,8 @@ pub struct Record {
     pub firings: Vec<Firing>,
     /// The positions of the steps that never fired.
     pub unfired: Vec<usize>,
+    /// For those that waited for a kind of request or file, some of the kinds that came instead.
+    pub(crate) other_kinds: BTreeMap<usize, Vec<String>>,
     /// The positions of the steps that fired and changed nothing.
     pub idle: Vec<usize>,
     /// What a branch did to the steps.
@@ -239,6 +241,7 @@ impl Record {
         secrets.mask_all(beliefs.map(|(_, belief)| belief));
         secrets.mask_all(self.expectations.iter_mut().filter_map(|expectation| expectation.seen.as_mut()));
         secrets.mask_all(self.calls.iter_mut().map(|call| &mut call.object));
+        secrets.mask_all(self.other_kinds.values_mut().flatten());
         secrets.mask_all(self.usual_requests.iter_mut().map(|request| &mut request.kind));
     }
 }

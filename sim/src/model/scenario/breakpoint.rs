@@ -337,6 +337,20 @@ impl Breakpoint {
         self.filter.request.is_some() || self.filter.file_kind.is_some()
     }
 
+    /// The kind of a call that it watches, if it waits for another kind.
+    pub(crate) fn other_kind(&self, object: &str, request: Option<&RequestKind>) -> Option<String> {
+        if let Some(wanted) = &self.filter.file_kind {
+            return Some(file_kind(object)).filter(|kind| kind != wanted);
+        }
+
+        match (&self.filter.request, request) {
+            (Some(RequestKind::Decoded(wanted)), Some(RequestKind::Decoded(kind))) if kind != wanted => {
+                Some(kind.clone())
+            }
+            _ => None,
+        }
+    }
+
     /// Whether it is about such operations of this host.
     pub(crate) fn watches(&self, host: HostIx, operation: Operation) -> bool {
         let is_any = self.operation == Operation::Any

@@ -50,7 +50,7 @@ function survivalTable() {
     if (!entry) return make("td", { title: "does not apply to this service" }, "–");
     const text = marks[entry.standing] + entry.text;
     const content = entry.seed ? make("a", { href: `#cell-${entry.seed}` }, text) : text;
-    return make("td", { class: entry.is_slow ? "known" : entry.standing, title: entry.why_not_tried, colspan }, content);
+    return make("td", { class: entry.is_slow ? "known" : entry.standing, title: entry.why_not_tried ?? entry.points, colspan }, content);
   };
   const row = (name, about, cells) => make("tr", {}, make("th", { scope: "row" }, name, about ? make("small", {}, about) : null), cells);
 

@@ -173,6 +173,17 @@ impl Survey {
     }
 }
 
+impl RarePoint {
+    /// In the words of a step that waits for it.
+    pub(super) fn describe(&self, like: &DrillSpec) -> String {
+        let first = &self.moments[0];
+        let breakpoint = Breakpoint { nth: 1, from: None, ..first.breakpoint.clone() };
+        let call = breakpoint.say(|host| like.name_of(host));
+
+        if first.delay.is_zero() { call } else { format!("sync after {call}") }
+    }
+}
+
 impl RareMoment {
     fn at(call: &Call, earlier: &[&Call]) -> Self {
         let from = Duration::from_secs((call.at_us - LEAD_US) / 1_000_000);

@@ -15,7 +15,8 @@ use super::situations::Concern;
 use super::survey::Survey;
 use crate::model::ordering::OrderByKey;
 use crate::model::scenario::stack::Stack;
-use crate::model::scenario::{Operation, RequestKind};
+use crate::model::scenario::{Breakpoint, CallFilter, DrillSpec, Operation, RequestKind};
+use crate::model::text::say;
 
 /// A place that was seen less often may be a chance match of random bytes.
 const PLACE_SEEN_MIN: u64 = 3;
@@ -41,6 +42,25 @@ impl<'a> WorkPoint<'a> {
 
     pub(super) fn count(self) -> u64 {
         self.gap.map_or(self.routine.count, |gap| gap.count)
+    }
+
+    /// In the words of a step that waits for it.
+    pub(super) fn describe(self, like: &DrillSpec) -> String {
+        let routine = self.routine;
+        let breakpoint = Breakpoint {
+            operation: routine.operation,
+            object: routine.object.clone(),
+            filter: CallFilter { request: routine.request.clone(), ..CallFilter::default() },
+            nth: 1,
+            from: None,
+            on: vec![routine.host.0],
+        };
+        let call = breakpoint.at_file_kind().say(|host| like.name_of(host));
+
+        match self.gap {
+            Some(gap) => format!("gap of {} after {call}", say::time(gap.length)),
+            None => call,
+        }
     }
 }
 

@@ -275,6 +275,24 @@ impl<'a> Rota<'a> {
         Work { survey, stack: self.like.stack.as_ref(), hosts, is_dependency }.points(concern).len()
     }
 
+    /// The points of a pair in words, in the order of their positions.
+    pub(crate) fn point_names(self, pair: &Pair) -> Vec<String> {
+        let Some(survey) = self.survey.filter(|_| pair.points > 0) else { return Vec::new() };
+
+        let concern = pair.situation.concern;
+        let mut names: Vec<String> = if concern == Concern::RareCalls {
+            survey.rare_points_of(&pair.hosts).iter().map(|point| point.describe(self.like)).collect()
+        } else {
+            let stack = self.like.stack.as_ref();
+            let work = Work { survey, stack, hosts: &pair.hosts, is_dependency: pair.is_of_dependency };
+            work.points(concern).into_iter().map(|point| point.describe(self.like)).collect()
+        };
+        assert_eq!(names.len(), pair.points);
+
+        self.like.secrets().mask_all(names.iter_mut());
+        names
+    }
+
     fn pace(self, situation: &Situation, hosts: &[HostIx], points: usize, is_dependency: bool) -> Pace {
         // A few requests, or a drill of a fixed length, leave no room for more strikes than usual.
         let has_short_work = self.survey.is_some_and(|survey| survey.activity_of(hosts).short_work.is_some());

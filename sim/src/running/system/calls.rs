@@ -2,7 +2,7 @@
 //!
 //! Watching changes nothing in a run until a [breakpoint](crate::model::scenario::Operation) is hit.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -11,6 +11,9 @@ use firedrill_world::{HostIx, Instant};
 use crate::model::record::Call;
 use crate::model::scenario::{Breakpoint, Operation, RequestKind, StepIx};
 use crate::model::text::Secrets;
+
+/// How many of the kinds that a step did not wait for are remembered.
+const OTHER_KINDS_MAX: usize = 12;
 
 struct Armed {
     step: StepIx,
@@ -32,6 +35,8 @@ struct State {
     /// Since the conductor looked last.
     calls: Vec<Call>,
     hits: Vec<Hit>,
+    /// For each step that waits for a kind of request or file, the other kinds that have come.
+    other_kinds: BTreeMap<StepIx, BTreeSet<String>>,
 }
 
 /// A breakpoint that was hit, with the call in words. The story has a line of a log already.
@@ -70,6 +75,7 @@ impl Calls {
     pub(crate) fn arm(&self, step: StepIx, breakpoint: Breakpoint, each_time: bool) {
         self.is_on.store(true, Ordering::Relaxed);
         if let Some(mut state) = self.state() {
+            state.other_kinds.remove(&step);
             state.armed.push(Armed {
                 step,
                 breakpoint,
@@ -98,6 +104,12 @@ impl Calls {
     /// What has happened since the last time.
     pub(crate) fn take(&self) -> Option<(Vec<Call>, Vec<Hit>)> {
         self.state().map(|mut state| (std::mem::take(&mut state.calls), std::mem::take(&mut state.hits)))
+    }
+
+    /// The kinds that came while this step waited for another. They help to correct a misspelt kind.
+    pub(crate) fn other_kinds(&self, step: StepIx) -> Vec<String> {
+        let state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        state.other_kinds.get(&step).into_iter().flatten().cloned().collect()
     }
 
     /// Counts a line for the breakpoints whose text it `has`.
@@ -148,10 +160,26 @@ impl State {
         let describe = || Some(call.operation.done(&call.object, request));
         let is_hit = self.count(HostIx(call.host), call.operation, now, describe, matches);
 
+        self.note_other_kinds(&call);
         if self.keeps_calls {
             self.calls.push(Call { site: site(), ..call });
         }
         is_hit
+    }
+
+    fn note_other_kinds(&mut self, call: &Call) {
+        for Armed { step, breakpoint, counts, .. } in &self.armed {
+            if *counts
+                && breakpoint.watches(HostIx(call.host), call.operation)
+                && let Some(kind) =
+                    breakpoint.other_kind(&call.object, call.exchange.as_ref().map(|(_, request)| request))
+            {
+                let kinds = self.other_kinds.entry(*step).or_default();
+                if kinds.len() < OTHER_KINDS_MAX {
+                    kinds.insert(kind);
+                }
+            }
+        }
     }
 
     fn counting(&self) -> impl Iterator<Item = &Breakpoint> {

@@ -11,6 +11,7 @@ use crate::model::record::basis::Skipped;
 use crate::model::record::{BrokenRule, Conclusion, Record};
 use crate::model::scenario::RESUMES;
 use crate::model::scenario::stack::SETUP;
+use crate::model::text::inert;
 use crate::model::text::say::{self, count, moment, span};
 use crate::output::terminal::style::{BAD, FAINT, GOOD, STRONG, bytes, paint, plural, ratio};
 use crate::output::terminal::wrap::{INDENT, hanging, labelled};
@@ -115,9 +116,13 @@ pub(super) fn remarks(f: &mut fmt::Formatter<'_>, outcome: &Outcome, cells: usiz
         return Ok(());
     }
     writeln!(f)?;
-    for (step, _) in &unfired {
+    for ((step, _), position) in unfired.iter().zip(&outcome.record.unfired) {
         let text = hanging(&format!("never fired: {step}"), 4, cells);
         writeln!(f, "  {} {text}", paint(BAD, "✗"))?;
+
+        for kind in outcome.record.other_kinds.get(position).into_iter().flatten() {
+            writeln!(f, "    came instead: {}", hanging(&inert::line(kind), 6, cells))?;
+        }
     }
     if is_test() && !unfired.is_empty() {
         writeln!(

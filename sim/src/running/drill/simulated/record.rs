@@ -1,7 +1,7 @@
 //! Gathers the record of a run that is over.
 
 use crate::model::record::{NominalCost, Record};
-use crate::model::scenario::Trigger;
+use crate::model::scenario::{StepIx, Trigger};
 use firedrill_world::{Instant, micros};
 
 use super::Simulated;
@@ -34,6 +34,8 @@ pub(in crate::running::drill) fn record<S: System>(
     let services = cluster.service_work(&faults);
     let calm_until = cluster.first_fault.unwrap_or_else(|| cluster.now());
     let usual_requests = if cluster.options.trace { cluster.exchanges.usual(calm_until) } else { Vec::new() };
+    let other_kinds =
+        steps.unfired.iter().map(|step| (*step, cluster.calls.other_kinds(StepIx(*step)))).collect();
     let history = cluster.traffic.as_mut().map(Traffic::take_history).unwrap_or_default();
     let down = cluster.missing().len() + cluster.lost_members().len();
     let mut passages = cluster.sim.take_traffic(Instant::FAR_FUTURE);
@@ -57,6 +59,7 @@ pub(in crate::running::drill) fn record<S: System>(
         work,
         services,
         usual_requests,
+        other_kinds,
         passages,
         marks,
         events: cluster.events.kinds,
