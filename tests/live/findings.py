@@ -81,10 +81,14 @@ class System:
         names_the_file = edit == "renamed file" and "table" in (self.folder / finding).read_text()
         return self.play(finding, edit) in ((1, 3, 4) if names_the_file else (1, 3))
 
-    def is_green(self, finding: str) -> bool:
+    def is_green(self, finding: str, is_shrunk: bool) -> bool:
         code = self.play(finding, FIX)
-        # This fix removes the call itself. The finding then has to be stale, and the campaign that would renew it has to pass.
-        if self.defect == "IN_PLACE" and 'call = "truncate"' in (self.folder / finding).read_text() and code == 4:
+
+        # The fix of IN_PLACE truncates nothing, and writes another file. Shrinking drops the name of the file, if it has the time.
+        text = (self.folder / finding).read_text()
+        waits_for_removed_call = 'call = "truncate"' in text or (not is_shrunk and 'kind = "table"' in text)
+        # Such a finding has to be stale, and the campaign that would renew it has to pass.
+        if self.defect == "IN_PLACE" and waits_for_removed_call and code == 4:
             return self.call("fuzz", "stack.toml", "--seeds=0..200").returncode == 0
         return code == 0
 
@@ -113,7 +117,7 @@ def main() -> None:
             missed.update(finding for finding in findings if not system.is_red(finding, edit))
 
         system.build(FIX)
-        blamed.extend(finding for finding in findings + cut_short if not system.is_green(finding))
+        blamed.extend(finding for finding in findings + cut_short if not system.is_green(finding, finding in findings))
 
     print(f"{total - len(missed)} of {total} findings stay red under every edit; the others: {sorted(missed)}")
     print(f"not green with the fix: {blamed}")
