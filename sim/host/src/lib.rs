@@ -49,6 +49,7 @@ mod protocols;
 mod sim;
 mod stack;
 mod syscall;
+mod workloads;
 
 pub use fs::Disk;
 pub use kernel::{End, Launch};

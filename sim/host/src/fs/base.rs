@@ -66,6 +66,11 @@ pub(crate) fn forget_opened() {
     IMAGES.take();
 }
 
+/// A file that firedrill reads itself, in place of a program.
+pub(crate) fn note_opened(path: &Path) {
+    OPENED.with_borrow_mut(|opened| opened.insert(path.into()));
+}
+
 pub(crate) fn note_image(source: &str, digest: &str) {
     IMAGES.with_borrow_mut(|images| images.insert(source.to_owned(), digest.to_owned()));
 }

@@ -30,7 +30,7 @@ use std::sync::Arc;
 use rustix::io::Errno;
 
 use self::base::Base;
-pub(crate) use self::base::{forget_opened, hash_opened, note_image};
+pub(crate) use self::base::{forget_opened, hash_opened, note_image, note_opened};
 pub(crate) use self::data::{Data, Page};
 pub(crate) use self::inode::{Body, Device, Directory, Ino, Inode, Name, Pin};
 use self::journal::Journal;

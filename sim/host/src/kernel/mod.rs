@@ -196,7 +196,7 @@ pub(crate) struct Node {
 pub(crate) struct Kernel {
     pub(crate) clock: Clock,
     pub(crate) timers: timers::Timers,
-    rng: Rng,
+    pub(crate) rng: Rng,
     pub(crate) memory: Rc<RefCell<Memory>>,
     pub(crate) fs: FileSystem,
     /// Gets the file system back when this kernel ends.

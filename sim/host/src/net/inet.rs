@@ -239,12 +239,18 @@ impl Network {
         };
         match port {
             Some(port) => heard(port).or(Some((own, port).into())),
-            None => self
-                .bound
-                .keys()
-                .filter(|(kind, _)| *kind == libc::SOCK_STREAM)
-                .find_map(|(_, port)| heard(*port)),
+            None => self.tcp_ports().find_map(heard),
         }
+    }
+
+    fn tcp_ports(&self) -> impl Iterator<Item = u16> {
+        self.bound.keys().filter(|(kind, _)| *kind == libc::SOCK_STREAM).map(|(_, port)| *port)
+    }
+
+    /// The ports at which other hosts can connect, in ascending order.
+    pub(crate) fn public_ports(&self) -> Vec<u16> {
+        let own: IpAddr = self.hosts.own_address().into();
+        self.tcp_ports().filter(|port| self.listeners(*port).any(|id| self[id].hears(own))).collect()
     }
 
     pub(crate) fn listens_only_on_loopback(&self) -> bool {

@@ -175,6 +175,14 @@ impl Hosts {
         if address.is_ipv4() { replica.into() } else { replica.to_ipv6_mapped().into() }
     }
 
+    /// The addresses that a connection to a service or a host may reach.
+    pub(crate) fn replicas_of(&self, name: &str) -> Vec<IpAddr> {
+        match self.balanced.iter().find(|(service, _)| service == name) {
+            Some((_, replicas)) => replicas.iter().map(|replica| self.names[*replica].1.into()).collect(),
+            None => self.names.iter().filter(|(host, _)| host == name).map(|(_, ip)| (*ip).into()).collect(),
+        }
+    }
+
     pub(crate) fn name(&self, index: usize) -> &str {
         &self.names[index].0
     }

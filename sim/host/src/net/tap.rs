@@ -90,7 +90,7 @@ impl Network {
         self.host_at(address).map(Caller::Host)
     }
 
-    pub(super) fn host_at(&self, address: IpAddr) -> Option<HostIx> {
+    pub(crate) fn host_at(&self, address: IpAddr) -> Option<HostIx> {
         self.hosts.all().iter().position(|(_, known)| *known == address.to_canonical()).map(HostIx)
     }
 }

@@ -17,6 +17,7 @@ use super::program::CommandLine;
 use crate::container::{self, Container};
 use crate::fs::{Fate, Promises};
 use crate::net::packet::Hosts;
+use crate::workloads::Workload;
 
 /// How long a service gets to end on `SIGTERM`, as under Kubernetes. PostgreSQL would wait for its last client.
 const STOP_GRACE: Duration = Duration::from_secs(30);
@@ -52,6 +53,9 @@ pub struct Config {
     /// Its place in the stack, if the file has one.
     #[serde(skip)]
     pub(crate) member: Option<Member>,
+    /// The built-in client that runs in place of the program.
+    #[serde(skip)]
+    pub(crate) workload: Option<Workload>,
     #[serde(default)]
     pub(crate) headers: BTreeMap<String, String>,
     /// Files that it finds in its folder, by their names.
@@ -74,8 +78,8 @@ pub struct Config {
     _wait_for_setup: Option<bool>,
     #[serde(default, rename = "survives")]
     _survives: Vec<Survived>,
-    #[serde(default, rename = "disposable")]
-    _disposable: bool,
+    #[serde(default)]
+    pub(crate) disposable: bool,
     #[serde(rename = "shared_boot")]
     _shared_boot: Option<Period>,
     /// A request that is answered with success once the program can serve.
@@ -110,6 +114,9 @@ impl Config {
         };
 
         config.member = service.map(|service| Member::new(host, service, stack, problems));
+        if let Some(client) = stack.built_in_on(host) {
+            config.workload = Some(Workload::read(client, &config.headers, stack, problems)?);
+        }
         if let Err(why) = config.choose_health_check() {
             problems.add(table.get("health_check").map_or(table.span, |entry| entry.key_span), why, "here");
         }

@@ -1,5 +1,7 @@
 //! The requests that a drill writes for probes and built-in clients, and where a response has its value.
 
+use std::collections::BTreeMap;
+
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde::Deserialize;
 
@@ -72,8 +74,14 @@ pub(crate) enum Speaks {
 impl TryFrom<String> for Exchange {
     type Error = String;
 
-    /// Reads `PUT /keys/{key} {value}`, `GET :8080/health`, `REDIS :6379 SET {key} {value}` or `TCP :11211 get {key}`.
     fn try_from(whole: String) -> Result<Self, String> {
+        Self::parse(whole, &["key", "value", "length"])
+    }
+}
+
+impl Exchange {
+    /// Reads `PUT /keys/{key} {value}`, `GET :8080/health`, `REDIS :6379 SET {key} {value}` or `TCP :11211 get {key}`.
+    pub(crate) fn parse(whole: String, known_placeholders: &[&str]) -> Result<Self, String> {
         const EXAMPLES: &str = "write for example \"PUT /keys/{key} {value}\", \"GET :8080/health\" or \"REDIS :6379 GET {key}\"";
         let (method, rest) = whole.split_once(' ').ok_or(EXAMPLES)?;
         let (target, body) = rest.split_once(' ').unwrap_or((rest, ""));
@@ -99,7 +107,44 @@ impl TryFrom<String> for Exchange {
             }
             _ => return Err(EXAMPLES.to_owned()),
         };
-        placeholders::check(rest, Syntax::Request, &["key", "value", "length"])?;
+        placeholders::check(rest, Syntax::Request, known_placeholders)?;
         Ok(Self { text: whole, port, speaks })
+    }
+
+    /// The same with its placeholders replaced.
+    pub(crate) fn filled(&self, fill: impl Fn(&str) -> String) -> Self {
+        let speaks = match &self.speaks {
+            Speaks::Http { method, path, body } => {
+                Speaks::Http { method: method.clone(), path: fill(path), body: fill(body) }
+            }
+            Speaks::Lines(line) => Speaks::Lines(fill(line)),
+            Speaks::Redis(words) => Speaks::Redis(words.iter().map(|word| fill(word)).collect()),
+        };
+        Self { text: fill(&self.text), port: self.port, speaks }
+    }
+
+    /// What is sent to `host`. The `headers` replace the usual ones of their names.
+    pub(crate) fn to_bytes(&self, host: &str, headers: &BTreeMap<String, String>) -> Vec<u8> {
+        let text = match &self.speaks {
+            Speaks::Lines(line) => format!("{line}\r\n"),
+            Speaks::Redis(words) => {
+                let word = |word: &String| format!("${}\r\n{word}\r\n", word.len());
+                format!("*{}\r\n{}", words.len(), words.iter().map(word).collect::<String>())
+            }
+            Speaks::Http { method, path, body } => {
+                let usual = [
+                    ("Host", host.to_owned()),
+                    ("Connection", "close".to_owned()),
+                    ("Content-Length", body.len().to_string()),
+                ];
+                let usual = usual
+                    .into_iter()
+                    .filter(|(name, _)| !headers.keys().any(|own| own.eq_ignore_ascii_case(name)));
+                let all = usual.chain(headers.iter().map(|(name, value)| (&**name, value.clone())));
+                let lines: String = all.map(|(name, value)| format!("{name}: {value}\r\n")).collect();
+                format!("{method} {path} HTTP/1.1\r\n{lines}\r\n{body}")
+            }
+        };
+        text.into_bytes()
     }
 }

@@ -1,5 +1,6 @@
 //! A simulated program as a machine of the simulator, with its clients.
 
+mod built_in;
 mod ending;
 mod guest;
 mod read_only;
@@ -37,6 +38,7 @@ use crate::kernel::{End, Kernel, Launch, Line, Node, earliest};
 use crate::net::packet::{Packet, is_for_many};
 use crate::net::tap::REPEATER;
 use crate::sim::proof::Proof;
+use crate::workloads::Agent;
 
 /// Where clients come from.
 const CLIENTS: Ipv4Addr = Ipv4Addr::new(10, 255, 0, 1);
@@ -83,6 +85,7 @@ pub struct Host {
     supervisor: Supervisor,
     commands: Commands,
     guest: Option<Guest>,
+    agent: Option<Agent>,
     read_only: read_only::ReadOnly,
     /// What the last power loss took back, until the boot has told it.
     lost: Option<Loss>,
@@ -145,6 +148,7 @@ impl Host {
             unserved: None,
             last_read: None,
             proof: Proof::of(&config),
+            agent: config.workload.clone().map(Agent::new),
             kernel,
             departs_by: None,
             config,
@@ -330,6 +334,12 @@ impl Host {
     fn run(&mut self, now: Now, effects: &mut Effects<Self>) {
         loop {
             self.kernel.run();
+            if let Some(agent) = &mut self.agent {
+                agent.note_sent(&self.kernel.net.outgoing);
+                // The end of a command is in the outbox, and the client may be waiting for it.
+                self.empty_outbox(now, effects);
+                self.advance_agent(now.instant, effects);
+            }
             if self.is_test() && self.is_running() && self.kernel.net.outgoing.iter().any(Packet::is_request)
             {
                 self.report(NodeReport::Requested, effects);
@@ -481,7 +491,9 @@ impl Machine for Host {
                 if message.bytes() > 0 && self.is_test() && self.is_running() {
                     self.report(NodeReport::Served, effects);
                 }
-                self.kernel.deliver(&message);
+                if !self.agent.as_mut().is_some_and(|agent| agent.receive(&message, now.instant)) {
+                    self.kernel.deliver(&message);
+                }
             }
             Input::Request { id, request } => self.ask(now, id, request, effects),
             Input::Persisted(WriteId(number), _) => self.kernel.synced(number),
@@ -503,6 +515,7 @@ impl Machine for Host {
             self.next_probe,
             self.departs_by,
             self.commands.next_wake(),
+            self.agent.as_ref().and_then(Agent::next_wake),
             supervisor,
         ])
     }

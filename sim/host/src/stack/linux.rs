@@ -34,6 +34,10 @@ impl Linux<Host, Config> for SimulatedKernel {
         Config::read(table, host, stack, problems)
     }
 
+    fn credentials_of(&self, stack: &Stack) -> Vec<String> {
+        crate::workloads::credentials_of(stack)
+    }
+
     fn has_image(&self, hash: &str) -> bool {
         crate::container::images::is_cached(hash)
     }

@@ -2,6 +2,7 @@
 
 mod backoff;
 mod blind_spots;
+mod built_in;
 mod checks;
 mod exits;
 mod forbidden;
@@ -12,7 +13,7 @@ use std::sync::Arc;
 
 use firedrill::clients::{parse_reply, request_line};
 use firedrill::orchestrator::{
-    Assertion, Ending, Fragment, NodeReport, Observation, Orchestrator, Phase, Task,
+    Assertion, Ending, Fragment, InjectedFault, NodeReport, Observation, Orchestrator, Phase, Task,
 };
 use firedrill::record::BrokenRule;
 use firedrill::scenario::stack::{ASSERTION, COMMAND, Role, SETUP, Section, Stack};
@@ -63,6 +64,11 @@ pub(super) struct Orchestration {
     holds_clients: bool,
     setup: setup::Progress,
     checks: checks::Progress,
+    built_in: built_in::Progress,
+    /// When the set-up ended, by the clock of the simulator.
+    drill_began: Instant,
+    /// Empty until the checks begin.
+    faults: Vec<InjectedFault>,
     questions: BTreeMap<String, Question>,
     requests: BTreeMap<u64, (HostIx, Op)>,
     /// Of questions and requests.
@@ -114,6 +120,9 @@ impl Orchestration {
             holds_clients: false,
             setup: setup::Progress::new(&stack),
             checks: checks::Progress::default(),
+            built_in: built_in::Progress::default(),
+            drill_began: Instant::ZERO,
+            faults: Vec::new(),
             questions: BTreeMap::new(),
             requests: BTreeMap::new(),
             last_number: 0,
@@ -196,6 +205,10 @@ impl Orchestration {
         let name = &self.names[host.0];
         match report {
             NodeReport::Booted if self.phase == Phase::Setup => {}
+            // Its client would have to learn again, and has forgotten what was acknowledged.
+            NodeReport::Booted if self.stack.built_in_on(host).is_some() => {
+                _ = self.built_in.rebooted.insert(host)
+            }
             NodeReport::Booted => {
                 if self.setup.unprobed.contains(&host) {
                     instruct(sim, host, Instruction::DropProbe);
@@ -324,7 +337,7 @@ impl Orchestration {
             {
                 self.fail_command(SETUP, host, ending)
             }
-            Task::Setup | Task::Bootstrap | Task::Ready => {}
+            Task::Setup | Task::Bootstrap | Task::Ready | Task::BuiltIn => {}
         }
     }
 
@@ -367,6 +380,7 @@ impl Orchestrator<Host> for Orchestration {
             self.warn_of_silence();
         } else if phase == Phase::Checks {
             self.return_volumes(sim);
+            self.publish_faults(sim);
         }
         if let Some(how) =
             self.unknown_dequeue.as_ref().filter(|_| phase == Phase::Checks && !self.has_dequeued)
@@ -400,6 +414,7 @@ impl Orchestrator<Host> for Orchestration {
         }
 
         if phase == Phase::Drill {
+            self.drill_began = sim.now();
             Volumes::end_setup();
         } else {
             self.restart_backoff.reset(false, sim);
@@ -416,6 +431,10 @@ impl Orchestrator<Host> for Orchestration {
     fn adopt(&mut self, scenario: &DrillSpec) {
         self.timeout = check_timeout(scenario);
         self.patience = check_patience(scenario);
+    }
+
+    fn note_faults(&mut self, faults: Vec<InjectedFault>) {
+        self.faults = faults;
     }
 
     fn volume_sharers(&self, writer: HostIx) -> Vec<HostIx> {
@@ -462,6 +481,8 @@ impl Orchestrator<Host> for Orchestration {
     }
 
     fn advance(&mut self, sim: &mut Sim) -> bool {
+        self.hear_built_in_clients(sim);
+
         // The command of a step may still do harm. Each has a timeout.
         let is_at_work = |host| sim.machine(HostIx(host)).is_some_and(Host::has_step);
         match self.phase {

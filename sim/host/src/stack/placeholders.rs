@@ -7,7 +7,7 @@ const ESCAPE: &str = "literal:";
 
 /// The kind of text that has placeholders.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Syntax {
+pub(crate) enum Syntax {
     /// A shell may read it, so `${word}` is a variable.
     Shell,
     /// A request of a client, in which `$` means nothing: `${length}` begins a string in the protocol of Redis.
@@ -15,7 +15,7 @@ pub(super) enum Syntax {
 }
 
 /// Replaces each word in braces for which `value_of` has a value, and removes escapes.
-pub(super) fn expand(text: &str, syntax: Syntax, mut value_of: impl FnMut(&str) -> Option<String>) -> String {
+pub(crate) fn expand(text: &str, syntax: Syntax, mut value_of: impl FnMut(&str) -> Option<String>) -> String {
     let mut expanded = String::with_capacity(text.len());
     let mut rest = text;
 

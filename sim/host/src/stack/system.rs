@@ -22,6 +22,7 @@ use crate::kernel::{End, Launch};
 use crate::net::packet::Hosts;
 use crate::platform::alone::{Alone, apart};
 use crate::sim::proof::HOST_VAR;
+use crate::workloads::Workload;
 
 /// Runs a program on every node: `[config]` says which.
 #[derive(Debug, Clone, Copy, Default)]
@@ -43,6 +44,9 @@ impl System for Programs {
         hosts.container_names =
             config.member.iter().flat_map(|member| member.container_names.clone()).collect();
         hosts.may_move = config.member.as_ref().is_some_and(|member| member.has_failover);
+        if let Some(file) = config.workload.as_ref().and_then(Workload::file) {
+            crate::fs::note_opened(&folder().join(file));
+        }
         let place = Place::of(&hosts, &config);
         let of_image = config.container().into_iter().flat_map(|container| container.args.clone());
         let disk = boot.recovered.last().cloned().unwrap_or_else(|| new_disk(&config, &place, &hosts));

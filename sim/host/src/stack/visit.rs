@@ -9,6 +9,7 @@ use super::config::Config;
 use super::exchange::{Exchange, Speaks};
 use crate::net::packet::{Body, Packet, Segment};
 use crate::net::tcp::{Stream, Tuning};
+use crate::workloads::http::Response;
 
 /// What a client was told.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -83,23 +84,7 @@ impl Visit {
         let offset = if matches!(purpose, Purpose::Repeat) { u32::from(client.port()) << 16 } else { 0 };
         let number = (now.as_micros() as u32).wrapping_add(offset);
         let stream = Stream::connect(now, number, Tuning::default(), &mut segments);
-        let unsent = match &exchange.speaks {
-            Speaks::Lines(line) => format!("{line}\r\n"),
-            Speaks::Redis(words) => redis(words),
-            Speaks::Http { method, path, body } => {
-                let usual = [
-                    ("Host", server.to_string()),
-                    ("Connection", "close".to_owned()),
-                    ("Content-Length", body.len().to_string()),
-                ];
-                let usual = usual
-                    .into_iter()
-                    .filter(|(name, _)| !headers.keys().any(|own| own.eq_ignore_ascii_case(name)));
-                let all = usual.chain(headers.iter().map(|(name, value)| (&**name, value.clone())));
-                let lines: String = all.map(|(name, value)| format!("{name}: {value}\r\n")).collect();
-                format!("{method} {path} HTTP/1.1\r\n{lines}\r\n{body}")
-            }
-        };
+        let unsent = exchange.to_bytes(&server.to_string(), headers);
         let is_http = matches!(exchange.speaks, Speaks::Http { .. });
         let visit = Self {
             purpose,
@@ -107,7 +92,7 @@ impl Visit {
             server,
             asked: exchange.text.clone(),
             stream,
-            unsent: unsent.into_bytes(),
+            unsent,
             answer: Vec::new(),
             is_http,
             is_answered: false,
@@ -237,49 +222,10 @@ impl Visit {
     }
 }
 
-/// A command as clients of Redis send it: so many words, each behind its length.
-fn redis(words: &[String]) -> String {
-    let word = |word: &String| format!("${}\r\n{word}\r\n", word.len());
-    format!("*{}\r\n{}", words.len(), words.iter().map(word).collect::<String>())
-}
-
 /// Status and body of an answer of HTTP; nothing until it is complete.
 fn http(answer: &[u8], ended: bool) -> Option<(u16, String)> {
-    let mut headers = [httparse::EMPTY_HEADER; 64];
-    let mut response = httparse::Response::new(&mut headers);
-    let httparse::Status::Complete(head) = response.parse(answer).ok()? else { return None };
-    let header = |name: &str| {
-        let header = response.headers.iter().find(|header| header.name.eq_ignore_ascii_case(name))?;
-        std::str::from_utf8(header.value).ok()
-    };
-    let body = &answer[head..];
-    let body = if header("transfer-encoding").is_some_and(|coding| coding.contains("chunked")) {
-        unchunked(body)?
-    } else {
-        let length = header("content-length").and_then(|length| length.trim().parse().ok());
-        match length {
-            Some(length) if body.len() >= length => body[..length].to_vec(),
-            None if ended => body.to_vec(),
-            Some(_) | None => return None,
-        }
-    };
-    Some((response.code?, String::from_utf8_lossy(&body).into_owned()))
-}
-
-/// A body that comes in chunks, each behind its length; nothing until the last one is there.
-fn unchunked(mut body: &[u8]) -> Option<Vec<u8>> {
-    let mut whole = Vec::new();
-    loop {
-        let httparse::Status::Complete((start, length)) = httparse::parse_chunk_size(body).ok()? else {
-            return None;
-        };
-        let length = usize::try_from(length).ok()?;
-        if length == 0 {
-            return Some(whole);
-        }
-        whole.extend(body.get(start..start + length)?);
-        body = body.get(start + length + 2..)?;
-    }
+    let (response, _) = Response::parse(answer, false, ended)?;
+    Some((response.status, response.text().into_owned()))
 }
 
 /// The errors by which Redis and memcached say that they have not run a command.
@@ -287,13 +233,13 @@ const REFUSALS: &str = "-MOVED -ASK -TRYAGAIN -CLUSTERDOWN -CROSSSLOT -READONLY 
     -OOM -NOAUTH -NOPERM -DENIED -WRONGTYPE -NOSCRIPT -EXECABORT CLIENT_ERROR NOT_STORED";
 
 /// Whether a line of no known protocol reports an error. To a read it may be the way to say that nothing is there.
-fn is_complaint(line: &str) -> bool {
+pub(crate) fn is_complaint(line: &str) -> bool {
     let line = line.trim_start().to_ascii_lowercase();
     ["err", "fail"].iter().any(|word| line.starts_with(word))
 }
 
 /// An answer that is a line, as Redis and memcached give them. A value may follow a line of its own.
-fn line(answer: &[u8]) -> Option<(u16, String)> {
+pub(crate) fn line(answer: &[u8]) -> Option<(u16, String)> {
     let text = std::str::from_utf8(answer).ok()?;
     let (first, rest) = text.split_once('\n')?;
     let next = || rest.split_once('\n').map(|(value, _)| (200, value.to_owned()));
@@ -312,7 +258,7 @@ fn line(answer: &[u8]) -> Option<(u16, String)> {
 }
 
 /// The value that a text gives: its last number. Clients write none with a sign or a fraction.
-fn last_number(text: &str) -> Option<u64> {
+pub(crate) fn last_number(text: &str) -> Option<u64> {
     let end = text.trim_end_matches(|char: char| !char.is_ascii_digit());
     let before = end.trim_end_matches(|char: char| char.is_ascii_digit());
 
@@ -329,19 +275,6 @@ fn last_number(text: &str) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn answers_are_read_once_they_are_complete() {
-        let plain = b"HTTP/1.1 200 OK\r\nContent-Length: 12\r\n\r\n{\"value\":17}";
-        assert_eq!(http(plain, false), Some((200, "{\"value\":17}".to_owned())));
-        assert_eq!(http(&plain[..plain.len() - 1], false), None);
-        let chunked = b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2\r\n17\r\n1\r\n8\r\n0\r\n\r\n";
-        assert_eq!(http(chunked, false), Some((200, "178".to_owned())));
-        let moved = b"HTTP/1.1 307 Temporary Redirect\r\nContent-Length: 0\r\n\r\n";
-        assert_eq!(http(moved, false), Some((307, String::new())));
-        let open = b"HTTP/1.0 404 Not Found\r\n\r\nnothing";
-        assert_eq!((http(open, false), http(open, true)), (None, Some((404, "nothing".to_owned()))));
-    }
 
     #[test]
     fn the_digits_of_a_negative_number_or_a_fraction_are_no_value() {

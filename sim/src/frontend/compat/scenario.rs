@@ -202,7 +202,7 @@ impl From<&DrillSpec> for Scenario {
 pub(super) fn dialect(words: &Vocabulary) -> Dialect {
     let is_linux = words.invariants.contains(&SETUP);
     let capabilities = if is_linux { Capabilities::LINUX } else { Capabilities::default() };
-    Dialect { vocabulary: words.clone(), capabilities }
+    Dialect { vocabulary: words.clone(), capabilities, credentials_of: None }
 }
 
 fn convert_step<A: Clone, B>(step: &Step<A>, convert: fn(A) -> B) -> Step<B> {

@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::concession::{Concession, GAVE_UP};
+use super::learned::Learned;
 use super::property::Properties;
 use crate::model::scenario::MEETS_WORK;
 use crate::model::text::Secrets;
@@ -44,6 +45,9 @@ pub struct Basis {
     /// The guarantees that the run did without.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) gave_up: Vec<Concession>,
+    /// How the recorded visit is played and judged.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) learned: Option<Box<Learned>>,
 }
 
 /// A check that did not run.
@@ -172,6 +176,7 @@ impl Basis {
     pub(super) fn mask(&mut self, secrets: &Secrets, checks: &[&str]) {
         secrets.mask_all(&mut self.refused_calls);
         self.properties.mask(secrets, checks);
+        self.learned.iter_mut().for_each(|learned| learned.mask(secrets));
         for mut skipped in std::mem::take(&mut self.skipped) {
             secrets.mask_all([&mut skipped.why]);
             self.add(skipped);
@@ -229,8 +234,9 @@ impl Basis {
         let refused = self.refused_calls.iter().map(|call| ("refused", call.clone()));
         let gave_up = self.gave_up.iter().map(|concession| (GAVE_UP, concession.text()));
         let with = self.with_setting.clone().map(|with| ("with", with));
-        checked
-            .into_iter()
+        let learned = self.learned.iter().flat_map(|learned| learned.facts());
+        learned
+            .chain(checked)
             .chain(self.properties.facts(1))
             .chain(gave_up)
             .chain(skipped)

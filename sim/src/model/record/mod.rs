@@ -12,6 +12,7 @@ mod event;
 mod expectation;
 pub mod identity;
 mod judgement;
+mod learned;
 pub(crate) mod legend;
 mod property;
 mod released;
@@ -26,6 +27,8 @@ pub use self::conclusion::{Conclusion, FailureKind};
 pub(crate) use self::event::Call;
 pub use self::event::{Event, EventKind, KernelNote, NoteKind};
 pub use self::expectation::{Expectation, ExpectationState};
+#[doc(hidden)]
+pub use self::learned::{Learned, LearnedRequest};
 pub use self::legend::Drawing;
 pub use self::released::{entries, results};
 pub use self::run::{Beliefs, Change, Firing, NominalCost, Record};

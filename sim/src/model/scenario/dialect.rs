@@ -2,6 +2,7 @@
 
 use std::ops::{Deref, DerefMut};
 
+use super::stack::Stack;
 use super::words::Vocabulary;
 
 /// The words of a back end, and the capabilities that it declares.
@@ -14,6 +15,8 @@ pub struct Dialect {
     pub vocabulary: Vocabulary,
     #[doc(hidden)]
     pub capabilities: Capabilities,
+    /// Finds the credentials in the recordings that a stack names. Only the back end can read those.
+    pub(crate) credentials_of: Option<fn(&Stack) -> Vec<String>>,
 }
 
 /// What a back end can do beyond firing steps at nodes.
@@ -46,7 +49,7 @@ impl Capabilities {
 impl From<Vocabulary> for Dialect {
     /// A dialect of these words, without services or breakpoints.
     fn from(vocabulary: Vocabulary) -> Self {
-        Self { vocabulary, capabilities: Capabilities::default() }
+        Self { vocabulary, capabilities: Capabilities::default(), credentials_of: None }
     }
 }
 

@@ -105,7 +105,12 @@ pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) 
 
     let sections = stack::sections(&merged, &config).filter(|_| words.capabilities.programs);
     let file = Surroundings { nodes: &hosts, config: &config, config_for: &config_for };
-    let stack = sections.as_ref().map(|sections| stack::read(sections, file, problems)).unwrap_or_default();
+    let mut stack =
+        sections.as_ref().map(|sections| stack::read(sections, file, problems)).unwrap_or_default();
+    if let Some(credentials_of) = words.credentials_of {
+        let credentials = credentials_of(&stack);
+        stack.composed.secrets.add(credentials);
+    }
     let secrets_of_nodes = if words.capabilities.programs && sections.is_none() {
         super::compose::secrets_without_compose(std::iter::once(&config).chain(config_for.values()))
     } else {

@@ -55,6 +55,10 @@ impl Secrets {
         Self(spellings.into_iter().collect())
     }
 
+    pub(crate) fn add(&mut self, values: Vec<String>) {
+        self.0.extend(Self::new(values).0);
+    }
+
     /// Whether there is nothing to mask.
     pub const fn is_empty(&self) -> bool {
         self.0.is_empty()

@@ -52,6 +52,7 @@ pub(super) fn after_the_drill<'s, S: System>(
     recover(conductor, phases)?;
     conductor.pass_deadlines()?;
     read_back(conductor, phases.within)?;
+    conductor.levers.hand_over_faults(now);
     conductor.levers.enter(Phase::Checks);
     wait_for_commands(conductor)?;
     conductor.levers.end_run();

@@ -41,6 +41,7 @@ mod clients;
 mod evidence;
 mod exchanges;
 mod failover;
+mod fault_log;
 mod held;
 mod inside;
 mod levers;
@@ -123,6 +124,7 @@ pub(super) struct Simulated<'s, S: System> {
     requests: requests::Requests,
     exchanges: exchanges::Exchanges,
     lost_replies: lost_replies::LostReplies,
+    fault_log: fault_log::FaultLog,
     resumption: resumption::Resumption,
     /// The step whose [long silence](silence) is in effect.
     silence: Option<StepIx>,
@@ -253,6 +255,7 @@ impl<'s, S: System> Simulated<'s, S> {
             requests: requests::Requests::default(),
             exchanges: exchanges::Exchanges::new(scenario.hosts.len()),
             lost_replies: lost_replies::LostReplies::default(),
+            fault_log: fault_log::FaultLog::default(),
             resumption: resumption::Resumption::default(),
             silence: None,
             calls,

@@ -7,7 +7,7 @@ mod traffic;
 
 use std::sync::Arc;
 
-use firedrill_world::{HostIx, Machine, RequestId, Sim};
+use firedrill_world::{HostIx, Instant, Machine, RequestId, Sim};
 
 pub use self::report::{
     ASSERTS, Assertion, BlindSpot, Delay, DelayCause, Ending, Fragment, NodeReport, RAN, Task, Terminated,
@@ -15,7 +15,7 @@ pub use self::report::{
 };
 pub use self::traffic::{Caller, ConnectionNumber, ExchangeId, Outcome, Request, Traffic};
 use crate::model::clients::{Op, Reply};
-use crate::model::record::BrokenRule;
+use crate::model::record::{BrokenRule, Learned};
 use crate::model::scenario::DrillSpec;
 use crate::model::scenario::stack::Role;
 use crate::model::verdict::{Cause, Strike, Termination};
@@ -85,6 +85,8 @@ pub enum Observation {
     Prevented(&'static str, String, Cause),
     /// Something about this invariant looks wrong, and is no evidence against the system.
     Warning(&'static str, String),
+    /// The recorded visit has been learned.
+    Learned(Learned),
     /// The driver has a reply.
     Reply {
         /// The host that it asked.
@@ -98,6 +100,19 @@ pub enum Observation {
     },
 }
 
+/// A fault that a step has injected. Its times count from the start of the drill.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct InjectedFault {
+    /// The verb of the step. A restart of a running host is a `kill`.
+    pub verb: &'static str,
+    /// The names of the hosts that it struck, if the verb has a target.
+    pub hosts: Vec<String>,
+    /// When it began.
+    pub at: Instant,
+    /// When it ended. That is also `at` for a fault that does not last.
+    pub until: Instant,
+}
+
 /// One run's orchestrator.
 pub trait Orchestrator<M: Machine> {
     /// The run goes on as that of another scenario, which may allow another time for recovery.
@@ -105,6 +120,9 @@ pub trait Orchestrator<M: Machine> {
 
     /// A phase begins.
     fn enter(&mut self, phase: Phase, sim: &mut Sim<M>);
+
+    /// Hands over the faults of the drill, for the checks that follow.
+    fn note_faults(&mut self, faults: Vec<InjectedFault>);
 
     /// The other hosts that mount a shared volume which this host has changed since the set-up.
     fn volume_sharers(&self, _writer: HostIx) -> Vec<HostIx> {

@@ -216,6 +216,8 @@ pub enum Task {
     Check(usize, bool),
     /// Whether it enters the read-only mode, or leaves it.
     ReadOnly(bool),
+    /// A built-in client runs it.
+    BuiltIn,
 }
 
 /// How a command has ended.
@@ -237,7 +239,7 @@ pub struct Ending {
     /// A clause that lists the placeholders that were replaced in the command, or nothing.
     #[serde(skip)]
     pub substitutions: String,
-    /// Kept for a role only.
+    /// Kept only for a role and a built-in client.
     pub output: String,
 }
 

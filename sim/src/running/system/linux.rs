@@ -19,6 +19,9 @@ pub trait Linux<N: Machine, C> {
     /// Reads the configuration of a host. `stack` is empty unless the file has one.
     fn configure(&self, table: &Table, host: HostIx, stack: &Stack, problems: &mut Problems) -> Option<C>;
 
+    /// The credentials in the recordings that a stack names. A recording that cannot be read has none, and fails `configure`.
+    fn credentials_of(&self, stack: &Stack) -> Vec<String>;
+
     /// Whether a hash of [`files_read`](super::System::files_read) is the digest of an image that can still be opened.
     fn has_image(&self, hash: &str) -> bool;
 

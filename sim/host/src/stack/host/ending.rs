@@ -1,13 +1,14 @@
 //! The end of a node's program, and the crashes of its other processes: what is reported, and what becomes of the node.
 
 use firedrill::orchestrator::BlindSpot;
-use firedrill::orchestrator::{NodeReport, Terminated};
+use firedrill::orchestrator::{NodeReport, Task, Terminated};
 use firedrill::record::{KernelNote, NoteKind};
 use firedrill::verdict::{
     Cause, Contact, Evidence, Process, Ruling, Status, Strike, Termination, Waivers, judge,
 };
 use firedrill_world::{Duration, Effects, Instant};
 
+use super::supervisor::Life;
 use super::{Host, Seen};
 use crate::kernel::{Crash, End};
 use crate::sim::proof::Proof;
@@ -22,6 +23,13 @@ const LINGER: Duration = Duration::from_secs(1);
 
 impl Host {
     pub(super) fn end_program(&mut self, end: End, now: Instant, effects: &mut Effects<Self>) {
+        if std::mem::take(&mut self.supervisor.is_stopping_for_restart) {
+            self.supervisor.life = Life::Unstarted;
+            self.supervisor.kills_at = None;
+            self.commands.cancel(Task::Ready, &mut self.kernel);
+            return self.kernel.stay_up();
+        }
+
         let is_cut_short =
             end == End::Exit(0) && self.proof.as_ref().is_some_and(|proof| !proof.has_returned());
         let has_succeeded = (self.config.ends || self.is_client()) && end == End::Exit(0) && !is_cut_short;

@@ -9,7 +9,7 @@ use crate::inspect::recording::capture;
 use crate::net::packet::{Body, Packet};
 use crate::net::tap::REPEATER;
 use crate::stack::config::Probe;
-use crate::stack::exchange::{Exchange, Speaks};
+use crate::stack::exchange::Exchange;
 use crate::stack::placeholders::{self, Syntax};
 use crate::stack::visit::{Purpose, Told, Visit};
 
@@ -124,7 +124,7 @@ fn with(exchange: &Exchange, key: u64, value: u64) -> Exchange {
     let key = key.to_string();
     let value = value.to_string();
     let length = value.len().to_string();
-    let fill = |text: &String| {
+    let fill = |text: &str| {
         placeholders::expand(text, Syntax::Request, |word| match word {
             "key" => Some(key.clone()),
             "key:base64" => Some(BASE64_STANDARD.encode(&key)),
@@ -134,12 +134,5 @@ fn with(exchange: &Exchange, key: u64, value: u64) -> Exchange {
             _ => None,
         })
     };
-    let speaks = match &exchange.speaks {
-        Speaks::Http { method, path, body } => {
-            Speaks::Http { method: method.clone(), path: fill(path), body: fill(body) }
-        }
-        Speaks::Lines(line) => Speaks::Lines(fill(line)),
-        Speaks::Redis(words) => Speaks::Redis(words.iter().map(fill).collect()),
-    };
-    Exchange { text: fill(&exchange.text), port: exchange.port, speaks }
+    exchange.filled(fill)
 }

@@ -18,6 +18,10 @@ use crate::stack::visit::Purpose;
 
 /// Tells clients that faults are over.
 const DRILL_OVER: &str = "/run/drill-over";
+/// Tells checks when faults struck.
+const DRILL_FAULTS: &str = "/run/drill-faults";
+/// How long a restart in the set-up waits for a program whose `stop_grace` is unlimited.
+const SETUP_STOP_GRACE: Duration = Duration::from_secs(30);
 pub(in crate::stack) const RESTART_AFTER: Duration = Duration::from_secs(1);
 /// The delays of Docker's restart manager. A program that has run for long enough begins with the first one again.
 const BACKOFF_FIRST: Duration = Duration::from_millis(100);
@@ -55,6 +59,10 @@ pub(in crate::stack) enum Instruction {
     Silence(bool),
     /// For a client that does not end by itself.
     StopProgram,
+    /// Stops the program during the set-up, until the next `Start`.
+    StopForRestart,
+    /// The text of `/run/drill-faults`.
+    PublishFaults(String),
     Run(Command),
     /// Sends these bytes to a port.
     Repeat(u16, std::sync::Arc<[u8]>),
@@ -93,6 +101,8 @@ pub(super) struct Supervisor {
     /// What the last such command said, while the one after the drill has yet to end.
     was_ready: bool,
     pub(super) is_stopping_program: bool,
+    /// See [`Instruction::StopForRestart`].
+    pub(super) is_stopping_for_restart: bool,
     /// Of a program that is restarted, and how it last ended.
     pub(super) printed: Printed,
     pub(super) last_end: String,
@@ -143,6 +153,19 @@ impl Host {
 
     pub(in crate::stack) fn is_running(&self) -> bool {
         self.supervisor.life == Life::Running
+    }
+
+    /// Whether it runs a server, rather than a program that ends by itself.
+    pub(in crate::stack) fn may_restart_in_setup(&self) -> bool {
+        self.is_running() && !self.config.ends
+    }
+
+    pub(in crate::stack) const fn is_stopping_for_restart(&self) -> bool {
+        self.supervisor.is_stopping_for_restart
+    }
+
+    pub(in crate::stack) const fn is_disposable(&self) -> bool {
+        self.config.disposable
     }
 
     pub(in crate::stack) const fn has_ready_command(&self) -> bool {
@@ -229,17 +252,28 @@ impl Host {
                     *at = now.instant.after(RESTART_AFTER).min(*at);
                 }
                 self.kernel.fs.install_file(DRILL_OVER.as_ref(), "");
+                self.built_in().iter().for_each(|io| io.mailbox().is_drill_over = true);
                 // A probe that hangs by now must not count by its last success.
                 if self.is_running() && self.has_ready_command() {
                     self.supervisor.was_ready = self.is_ready;
                     self.probe_by_command(Duration::ZERO);
                 }
             }
+            // A built-in client ends by itself, once its request has timed out.
+            Instruction::StopProgram if self.agent.is_some() => {}
             Instruction::StopProgram if self.is_running() => {
                 self.supervisor.is_stopping_program = true;
                 self.kernel.stop();
             }
             Instruction::StopProgram => self.supervisor.life = Life::Ended,
+            Instruction::StopForRestart => {
+                let grace = self.config.stop_grace().unwrap_or(SETUP_STOP_GRACE);
+                self.supervisor.kills_at = Some(now.instant.after(grace));
+                self.supervisor.may_start = false;
+                self.supervisor.is_stopping_for_restart = true;
+                self.kernel.stop();
+            }
+            Instruction::PublishFaults(text) => _ = self.kernel.fs.install_file(DRILL_FAULTS.as_ref(), &text),
             Instruction::Run(command) => {
                 if let Task::Check(place, true) = command.task {
                     self.commands.cancel(Task::Check(place, false), &mut self.kernel);
@@ -270,7 +304,9 @@ impl Host {
     pub(super) fn kill_if_overdue(&mut self, now: Instant, effects: &mut Effects<Self>) {
         if self.supervisor.kills_at.take_if(|at| *at <= now).is_some() && self.is_running() {
             self.kernel.end_node(End::Signal(libc::SIGKILL));
-            self.report(NodeReport::Unstopped, effects);
+            if !self.supervisor.is_stopping_for_restart {
+                self.report(NodeReport::Unstopped, effects);
+            }
         }
     }
 
@@ -317,6 +353,8 @@ impl Host {
         if self.section() == Some(Section::Driver) {
             (0..self.supervisor.clients)
                 .for_each(|client| self.commands.start_driver(client, &self.launch, &mut self.kernel));
+        } else if self.agent.is_some() {
+            self.start_agent();
         } else {
             self.kernel.start_program(&self.launch);
         }
@@ -454,6 +492,9 @@ impl Host {
                 }
                 if let NodeReport::Ended(Task::ReadOnly(enters), ending) = &ended {
                     return self.note_mode_change(*enters, ending, effects);
+                }
+                if let (NodeReport::Ended(Task::BuiltIn, ending), Some(agent)) = (&ended, &mut self.agent) {
+                    return agent.end_command(ending.clone());
                 }
                 if let NodeReport::Ended(Task::Setup, ending) = &ended {
                     self.note_setup(ending);

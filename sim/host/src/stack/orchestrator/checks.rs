@@ -20,6 +20,8 @@ const TRY_AGAIN_AFTER: Duration = Duration::from_secs(1);
 const PAUSE_FACTOR: u32 = 3;
 /// The least pause between two runs of a periodic check during a long silence.
 const PAUSE_IN_SILENCE: Duration = Duration::from_secs(30);
+/// A check that still says the same after this long is not waiting for a slow system.
+const HOPELESS_AFTER: Duration = Duration::from_secs(600);
 
 #[derive(Default)]
 pub(super) struct Progress {
@@ -32,6 +34,8 @@ pub(super) struct Progress {
     /// When each was last due, and those that have had an answer about the time of the faults.
     due: BTreeMap<usize, Instant>,
     answered: BTreeSet<usize>,
+    /// How the previous try of the present check ended.
+    last_words: Option<String>,
     /// Whether a long silence is in effect.
     pub(super) is_silent: bool,
 }
@@ -49,6 +53,9 @@ impl Orchestration {
         for (place, check) in
             self.stack.checks.clone().into_iter().enumerate().filter(|(_, check)| check.host == host)
         {
+            if check.built_in.is_some_and(|check| self.built_in.unjudged.contains(&check)) {
+                continue;
+            }
             self.observations.push(Observation::Property {
                 name: check.name.clone(),
                 holds: None,
@@ -96,7 +103,17 @@ impl Orchestration {
             return true;
         };
         let lost = self.lost_members(sim);
-        if lost.contains(host) && self.stack.runs_without(check, &lost) {
+        let is_unjudged = check.built_in.is_some_and(|check| self.built_in.unjudged.contains(&check));
+        if is_unjudged || lost.contains(host) && self.stack.runs_without(check, &lost) {
+            self.checks.over += 1;
+            return false;
+        }
+        if check.built_in.is_some() && self.built_in.rebooted.contains(host) {
+            let why = format!(
+                "{name:?} cannot run, as a step has restarted {}; do not aim faults at it",
+                self.names[host.0]
+            );
+            self.observations.push(Observation::Missed(CHECK.name, why));
             self.checks.over += 1;
             return false;
         }
@@ -112,9 +129,38 @@ impl Orchestration {
         };
         if self.checks.started <= self.checks.over && !node.is_checking(self.checks.over) {
             (self.checks.started, self.checks.since) = (self.checks.over + 1, Some(sim.now()));
-            self.run_check(self.checks.over, true, Duration::ZERO, sim);
+            match check.built_in {
+                Some(built_in) => self.start_built_in_check(built_in, *host, sim),
+                None => self.run_check(self.checks.over, true, Duration::ZERO, sim),
+            }
         }
         false
+    }
+
+    /// Returns the name of the check that has ended.
+    pub(super) fn end_present_check(&mut self) -> String {
+        self.checks.over += 1;
+        self.stack.checks[self.checks.over - 1].name.clone()
+    }
+
+    /// A check has had its answer. A failure says nothing while a service is down that was allowed to give up.
+    pub(super) fn conclude_check(&mut self, name: String, violation: Option<BrokenRule>, sim: &Sim) {
+        let holds = violation.is_none();
+
+        if let Some(violation) = violation {
+            let is_down = |host: &&HostIx| sim.machine(**host).is_none_or(Host::is_departing);
+            if let Some(down) = self.gave_up.iter().find(is_down) {
+                let why = format!(
+                    "{name:?} fails, but {} has given up after a fault and is still down",
+                    self.names[down.0]
+                );
+                return self.observations.push(Observation::Unreachable(CHECK.name, why));
+            }
+            self.observations.push(Observation::Broken(violation));
+        }
+
+        self.observations.push(Observation::Checked(CHECK.name));
+        self.observations.push(Observation::Property { name, holds: Some(holds), required: true });
     }
 
     pub(super) fn hear_check(&mut self, place: usize, is_last: bool, ending: &Ending, sim: &mut Sim) {
@@ -122,7 +168,9 @@ impl Orchestration {
         let cannot_tell = ending.code == Some(TRY_AGAIN) || ending.is_killed;
         let is_of_drill = self.checks.faults_end.is_none_or(|end| self.checks.due[&place] < end);
         let waited = self.waited(sim);
+        let has_progressed = self.checks.last_words.as_ref().is_some_and(|words| *words != ending.how);
         if is_last && cannot_tell && waited < self.patience {
+            self.checks.last_words = Some(ending.how.clone());
             return self.run_check(place, true, self.pause_after(waited), sim);
         }
         if is_last && ending.is_success() && self.patience > self.timeout && waited > self.timeout {
@@ -151,10 +199,11 @@ impl Orchestration {
 
         let mut failure = ending.failure();
         if cannot_tell || ending.is_late {
-            failure += &format!(
-                "; the check is still undecided after {}: if the system only needs more time, raise `settle_within` in [liveness]",
-                time(if cannot_tell { self.patience } else { self.timeout })
-            );
+            let limit = if cannot_tell { self.patience } else { self.timeout };
+            failure += &format!("; the check is still undecided after {}", time(limit));
+            if limit < HOPELESS_AFTER || has_progressed {
+                failure += ": if the system only needs more time, raise `settle_within` in [liveness]";
+            }
         }
 
         if !is_last && !ending.is_success() {
@@ -172,21 +221,6 @@ impl Orchestration {
         if ending.has_not_started() {
             return self.observations.push(Observation::Missed(CHECK.name, format!("{name:?} {failure}")));
         }
-        if !ending.is_success() {
-            if let Some(down) =
-                self.gave_up.iter().find(|host| sim.machine(**host).is_none_or(Host::is_departing))
-            {
-                let why = format!(
-                    "{name:?} fails, but {} has given up after a fault and is still down",
-                    self.names[down.0]
-                );
-                return self.observations.push(Observation::Unreachable(CHECK.name, why));
-            }
-            self.observations.push(Observation::Broken(BrokenRule {
-                detail: ending.detail(),
-                ..self.violation_of(CHECK, &name, host, &failure)
-            }));
-        }
         self.checks.answered.extend(is_of_drill.then_some(place));
         if ending.is_success() && every.is_some() && !self.checks.answered.contains(&place) {
             let why = format!("{name:?} holds in the end, but never had an answer during the drill");
@@ -196,11 +230,11 @@ impl Orchestration {
                 Cause::BlockedCheck,
             )));
         }
-        self.observations.push(Observation::Checked(CHECK.name));
-        self.observations.push(Observation::Property {
-            name,
-            holds: Some(ending.is_success()),
-            required: true,
+
+        let violation = (!ending.is_success()).then(|| BrokenRule {
+            detail: ending.detail(),
+            ..self.violation_of(CHECK, &name, host, &failure)
         });
+        self.conclude_check(name, violation, sim);
     }
 }

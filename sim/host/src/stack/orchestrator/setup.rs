@@ -29,6 +29,8 @@ const IDENTICAL_EXITS_WITH_NETWORK_MAX: u32 = 30;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stage {
     Waits,
+    /// It is restarted, for a client that learns what survives that.
+    Stops,
     Starts(Start),
     Bootstraps(HostIx),
     Done,
@@ -53,11 +55,26 @@ pub(super) struct Progress {
     stages: Vec<Stage>,
     /// The hosts whose optional probe was given up.
     pub(super) unprobed: BTreeSet<HostIx>,
+    /// The services that start for the second time, and have had their `bootstrap`.
+    restarted: BTreeSet<usize>,
 }
 
 impl Progress {
     pub(super) fn new(stack: &Stack) -> Self {
-        Self { stages: vec![Stage::Waits; stack.services.len()], unprobed: BTreeSet::new() }
+        Self {
+            stages: vec![Stage::Waits; stack.services.len()],
+            unprobed: BTreeSet::new(),
+            restarted: BTreeSet::new(),
+        }
+    }
+
+    pub(super) fn is_done(&self, place: usize) -> bool {
+        self.stages[place] == Stage::Done
+    }
+
+    pub(super) fn start_again(&mut self, place: usize) {
+        self.stages[place] = Stage::Stops;
+        self.restarted.insert(place);
     }
 
     pub(super) fn note_bootstrap(&mut self, host: HostIx) {
@@ -86,6 +103,7 @@ fn laggard(service: &Service, sim: &Sim) -> Option<(HostIx, String)> {
         let node = sim.machine(*host)?;
         let why = match node.unfinished() {
             Some(command) => format!("its `{command}` has not ended"),
+            None if node.is_preparing() => "it is still trying out its requests".to_owned(),
             None if service.section == Section::Client => return None,
             None if node.has_work() => "its program `ends`, and has not".to_owned(),
             None if node.is_ready() || node.fails_optional_probe() => return None,
@@ -110,6 +128,8 @@ impl Orchestration {
                 }
             }
         }
+
+        self.advance_restart(sim);
         self.is_set_up()
     }
 
@@ -295,7 +315,9 @@ impl Orchestration {
             }
         }
 
-        let Some(text) = &service.bootstrap else { return Ok(Stage::Done) };
+        let Some(text) = service.bootstrap.as_ref().filter(|_| !self.setup.restarted.contains(&place)) else {
+            return Ok(Stage::Done);
+        };
         instruct(
             sim,
             service.hosts[0],
@@ -312,7 +334,9 @@ impl Orchestration {
 
         Ok(match stage {
             Stage::Waits if self.may_start(service, now) => {
-                for copy in self.stack.composed.copies.iter().filter(|copy| copy.reader == service.name) {
+                let copies =
+                    self.stack.composed.copies.iter().filter(|_| !self.setup.restarted.contains(&place));
+                for copy in copies.filter(|copy| copy.reader == service.name) {
                     self.copy_volume(copy, service, sim).ok_or_else(|| {
                         let VolumeCopy { writer, target, .. } = copy;
                         (first, format!("cannot get {target} from {writer}; keep that in its `depends_on`, and its host up"))
@@ -320,6 +344,7 @@ impl Orchestration {
                 }
                 let is_early = self.is_early(service);
                 for host in &service.hosts {
+                    self.tell_ports(*host, sim);
                     if is_early {
                         instruct(sim, *host, Instruction::SetEarly(true));
                     }
@@ -332,6 +357,11 @@ impl Orchestration {
                 Stage::Starts(Start { unstarted: now, began: now, lagged: now, booted: now, is_early })
             }
             Stage::Starts(start) => self.watch_start(place, start, sim)?,
+            Stage::Stops => {
+                // A new server must not meet the old connections and locks of another one.
+                let is_stopping = |host| sim.machine(host).is_some_and(Host::is_stopping_for_restart);
+                if self.hosts().any(is_stopping) { Stage::Stops } else { Stage::Waits }
+            }
             Stage::Bootstraps(_) if sim.machine(first).is_none() => {
                 return Err((first, "has ended, so its `bootstrap` cannot run".to_owned()));
             }

@@ -148,6 +148,16 @@ pub(crate) const STACK_TOP: &[Key] = &[
         "Programs that use the services. They start when the drill does, and get no faults by default.",
     ),
     key(
+        "visit",
+        Kind::table(super::built_in::VISIT),
+        "A recorded visit to an HTTP service. firedrill repeats it with fresh names, and checks that its writes last.",
+    ),
+    key(
+        "jobs",
+        Kind::table(super::built_in::JOBS),
+        "Jobs that firedrill submits. It checks that none is lost, done twice, stuck or slow.",
+    ),
+    key(
         "driver",
         Kind::table(DRIVER),
         "A program that performs the operations of [clients] through a real client library.",

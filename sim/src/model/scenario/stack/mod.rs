@@ -2,6 +2,7 @@
 //!
 //! Absent: what a node runs. Those keys are the configuration of the system that plays programs.
 
+mod built_in;
 mod defaults;
 mod faults;
 mod keys;
@@ -14,6 +15,8 @@ use std::time::Duration;
 
 use firedrill_world::HostIx;
 
+#[doc(hidden)]
+pub use self::built_in::{BuiltIn, BuiltInCheck, JobsKeys, Load, Recorded, Unparsed, VisitKeys};
 pub(crate) use self::defaults::list_ready_made;
 pub use self::faults::{FaultVerb, Faults};
 #[doc(hidden)]
@@ -57,6 +60,9 @@ pub struct Stack {
     pub aliases: Vec<(String, String)>,
     /// `[driver]`
     pub driver: Option<Driver>,
+    /// `[visit]` and `[jobs]`
+    #[doc(hidden)]
+    pub built_in: Vec<BuiltIn>,
     /// `[role.NAME]`
     pub roles: Vec<Role>,
     /// `[[check]]`
@@ -186,6 +192,9 @@ pub struct Check {
     pub host: HostIx,
     /// The pause between two runs, if it runs during the drill too.
     pub every: Option<Duration>,
+    /// What its host checks by itself, without a command.
+    #[doc(hidden)]
+    pub built_in: Option<BuiltInCheck>,
 }
 
 /// A command that random drills draw.
@@ -278,10 +287,18 @@ impl Stack {
         faults.has(verb)
     }
 
-    /// The clients that run a program, and are not only a place for checks.
+    /// Whether a draw may end the program of this host.
+    #[doc(hidden)]
+    pub fn may_lose_memory(&self, host: HostIx) -> bool {
+        ["stop", "crash", "kill"].iter().any(|verb| self.admits(verb, host))
+    }
+
+    /// The clients that run a program or are built in, and are not only a place for checks.
     pub(crate) fn client_programs(&self) -> impl Iterator<Item = &Service> {
-        let has_program =
-            |service: &&Service| service.table.get("program").or(service.table.get("image")).is_some();
+        let has_program = |service: &&Service| {
+            service.table.get("program").or(service.table.get("image")).is_some()
+                || self.built_in_on(service.hosts[0]).is_some()
+        };
         self.services.iter().filter(|service| service.section == Section::Client).filter(has_program)
     }
 

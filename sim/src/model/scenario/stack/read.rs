@@ -62,6 +62,7 @@ pub(crate) fn read(sections: &Table, file: Surroundings<'_>, problems: &mut Prob
     for client in named(&top, "client", problems) {
         stack.add_service(Section::Client, client, problems);
     }
+    stack.add_built_in_clients(&top, problems);
     if let Some(driver) = top.table("driver", problems) {
         stack.add_service(Section::Driver, driver, problems);
     }
@@ -104,7 +105,7 @@ fn named<'t>(top: &Fields<'t>, key: &str, problems: &mut Problems) -> Vec<(&'t E
 }
 
 /// The one of two keys that a table has.
-fn either<'t>(
+pub(super) fn either<'t>(
     fields: &Fields<'t>,
     [one, other]: [&str; 2],
     span: Span,
@@ -144,7 +145,12 @@ impl Stack {
         }
     }
 
-    fn add_service(&mut self, section: Section, (entry, table): (&Entry, &Table), problems: &mut Problems) {
+    pub(super) fn add_service(
+        &mut self,
+        section: Section,
+        (entry, table): (&Entry, &Table),
+        problems: &mut Problems,
+    ) {
         let (name, span, keys) = (&entry.key, entry.key_span, keys::of(section));
         // The system reads the other keys. It would not know what a misspelt one of these was meant to be.
         let mut own = table.clone();
@@ -402,7 +408,8 @@ impl Stack {
         };
         let command = fields.text(when, problems)?;
         let every = (when == "always").then(|| fields.period("every", problems).unwrap_or(CHECK_EVERY));
-        let check = |host| Check { name: name.to_owned(), command: command.to_owned(), host, every };
+        let check =
+            |host| Check { name: name.to_owned(), command: command.to_owned(), host, every, built_in: None };
         self.checks.extend(hosts.into_iter().map(check));
         Some(())
     }

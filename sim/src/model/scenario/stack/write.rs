@@ -12,7 +12,9 @@ pub(in crate::model::scenario) fn write_sections(sections: &Table, page: &mut Pa
         let (key, value) = (&section.key, &section.node.value);
         if let Value::List(tables) = value {
             tables.iter().for_each(|table| write(format!("[[{key}]]"), &table.value));
-        } else if let (Value::Table(named), false) = (value, key == "driver" || key == "compose") {
+        } else if let (Value::Table(named), false) =
+            (value, ["driver", "compose", "visit", "jobs"].contains(&&**key))
+        {
             named
                 .entries
                 .iter()

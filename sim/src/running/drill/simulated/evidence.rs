@@ -149,6 +149,7 @@ impl<S: System> Simulated<'_, S> {
             Observation::Prevented(name, why, cause) => {
                 self.basis.miss_by(name, inert::line(&why), Some(cause))
             }
+            Observation::Learned(learned) => self.basis.learned = Some(Box::new(learned)),
             Observation::Reply { server, id, reply, is_taken } => self.answered(server, id, reply, is_taken),
         }
     }

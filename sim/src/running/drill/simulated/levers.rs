@@ -123,6 +123,7 @@ impl<S: System> Levers for Simulated<'_, S> {
         self.begin_silence(step);
         if crate::model::scenario::stack::Faults::is_fault(action.verb.name) {
             self.first_fault = self.first_fault.or(Some(self.now()));
+            self.log_fault(step, action);
         }
         self.events.fired(self.now(), step, action, text);
         self.last_fault = self.now();
@@ -130,6 +131,7 @@ impl<S: System> Levers for Simulated<'_, S> {
 
     fn ends(&mut self, step: StepIx, text: &dyn Fn() -> String) {
         self.end_silence(Some(step));
+        self.fault_log.end(step, self.now());
         self.reset_restart_backoff();
         self.tell(None, EventKind::FaultEnd, text);
     }
@@ -139,6 +141,7 @@ impl<S: System> Levers for Simulated<'_, S> {
             return Trace::Acted(false);
         } else if let Fault::Start { host, .. } = fault {
             self.booted[host.0] = true;
+            self.fault_log.end_outage(self.scenario.name_of(host), self.now());
             self.note_unstopped(host);
             self.stopping.remove(&host);
             self.awaited.remove(&host);

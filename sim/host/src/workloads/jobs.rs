@@ -1,0 +1,263 @@
+//! `[jobs]`: submits jobs at a varying rate, keeps the ledger, and asks after the recovery how often each was done.
+//!
+//! Invariant: only a job whose submission was acknowledged has to be done. Any other may be done or not, but not more often than one
+//! that was accepted.
+
+mod audit;
+
+use std::collections::BTreeMap;
+
+use firedrill::file::Problems;
+use firedrill::say::{shortened, time};
+use firedrill::scenario::stack::{BuiltIn, JobsKeys, Unparsed};
+use firedrill_world::{Duration, Instant};
+
+use self::audit::Audit;
+use super::http::Response;
+use super::io::{Framing, Io, Judgement, Notice, Outgoing};
+use crate::stack::exchange::{Around, Exchange, Speaks};
+use crate::stack::placeholders::{self, Syntax};
+use crate::stack::visit::{is_complaint, last_number, line};
+
+const EVERY: Duration = Duration::from_millis(500);
+/// Far from any count, so that an id in an answer is not taken for one.
+const FIRST_ID: u64 = 100_001;
+/// How long the job of the set-up may take.
+const FIRST_JOB_WITHIN: Duration = Duration::from_secs(120);
+const QUOTED_MAX: usize = 120;
+
+/// The value of `submit` or `count`.
+#[derive(Debug, Clone)]
+enum Action {
+    Request { service: String, exchange: Exchange },
+    Command(String),
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct Jobs {
+    submit: Action,
+    count: Action,
+    /// Whether `count` lists all jobs, instead of counting one.
+    lists_jobs: bool,
+    value: Option<Around>,
+    headers: BTreeMap<String, String>,
+    client: BuiltIn,
+    keys: JobsKeys,
+}
+
+/// An entry of the ledger. Its times are those of the drill.
+#[derive(Debug, Clone, Copy)]
+struct Job {
+    id: u64,
+    sent_at: Instant,
+    accepted_at: Option<Instant>,
+}
+
+/// What a request or a command has said.
+enum Said {
+    Text(String),
+    /// 404, or nil.
+    Nothing,
+}
+
+impl Action {
+    fn read((text, span): &Unparsed, service: Option<&String>, problems: &mut Problems) -> Option<Self> {
+        if !JobsKeys::is_request(text) {
+            return Some(Self::Command(text.clone()));
+        }
+
+        match Exchange::parse(text.clone(), &["id"]) {
+            Ok(exchange) => Some(Self::Request { service: service?.clone(), exchange }),
+            Err(why) => {
+                problems.add(*span, format!("this request cannot be read: {why}"), "here");
+                None
+            }
+        }
+    }
+}
+
+impl Jobs {
+    pub(super) fn read(
+        client: &BuiltIn,
+        keys: &JobsKeys,
+        headers: &BTreeMap<String, String>,
+        problems: &mut Problems,
+    ) -> Option<Self> {
+        if !keys.submit.0.contains("{id}") {
+            problems
+                .add(keys.submit.1, "`submit` does not say which job it submits", "has no {id}")
+                .help("write for example \"POST /jobs/{id}\"");
+        }
+
+        let value = keys.value.as_ref().and_then(|(pattern, span)| {
+            Around::try_from(pattern.clone()).map_err(|why| _ = problems.add(*span, why, "here")).ok()
+        });
+        let submit = Action::read(&keys.submit, client.service.as_ref(), problems);
+        let count =
+            Action::read(&keys.count, keys.count_service.as_ref().or(client.service.as_ref()), problems);
+
+        Some(Self {
+            submit: submit?,
+            count: count?,
+            lists_jobs: !keys.count.0.contains("{id}"),
+            value,
+            headers: headers.clone(),
+            client: client.clone(),
+            keys: keys.clone(),
+        })
+    }
+
+    pub(super) async fn run(&self, io: &Io) -> Result<(), String> {
+        let mut ledger = Vec::new();
+        self.try_first_job(io, &mut ledger).await?;
+
+        io.await_drill().await;
+        self.submit_until_over(io, &mut ledger).await;
+
+        let mut order = io.next_check().await;
+        let failures = Audit::new(self, io, ledger, order).run().await;
+        loop {
+            let failure = failures.get(&order.check).cloned();
+            io.notify(Notice::Judged(failure.map_or(Judgement::Holds, Judgement::Fails)));
+            order = io.next_check().await;
+        }
+    }
+
+    /// Shows that `count` tells a job that was done from one that was not. Otherwise no later answer would mean anything.
+    async fn try_first_job(&self, io: &Io, ledger: &mut Vec<Job>) -> Result<(), String> {
+        const ADVICE: &str =
+            "`count` has to give 0 before a job is done, and 1 afterwards; `value` says where that number is";
+
+        let times_done = async || Ok::<_, String>(self.counts(io, &[FIRST_ID]).await?[&FIRST_ID]);
+        let before = times_done().await.map_err(|why| format!("cannot count jobs without faults: {why}"))?;
+        if before != 0 {
+            return Err(format!(
+                "finds job {FIRST_ID} done {before} times before it was submitted; {ADVICE}"
+            ));
+        }
+
+        self.submit(io, ledger).await.map_err(|why| format!("cannot submit a job without faults: {why}"))?;
+        let since = io.now();
+        while io.back_off(since, FIRST_JOB_WITHIN).await {
+            match times_done().await.map_err(|why| format!("cannot count jobs without faults: {why}"))? {
+                0 => {}
+                1 => return Ok(()),
+                _ if self.keys.may_repeat => return Ok(()),
+                times => {
+                    return Err(format!("finds its first job done {times} times without faults; {ADVICE}"));
+                }
+            }
+        }
+        Err(format!("finds its first job not done after {} without faults; {ADVICE}", time(FIRST_JOB_WITHIN)))
+    }
+
+    /// Bursts build up a backlog. Idle spells let connections and workers wait, and leave a job without a successor.
+    async fn submit_until_over(&self, io: &Io, ledger: &mut Vec<Job>) {
+        let every = self.client.every.unwrap_or(EVERY);
+
+        for spell in 0.. {
+            let kind = io.draw(0, 5).await;
+            let is_burst = kind == 0;
+            for _ in 0..io.draw(4, 8).await {
+                if io.is_drill_over() {
+                    return;
+                }
+                let is_accepted = self.submit(io, ledger).await.is_ok();
+                io.idle(if is_burst && is_accepted { every / 20 } else { every }).await;
+            }
+
+            if kind == 1 && spell > 0 {
+                io.idle(every * io.draw(4, 12).await as u32).await;
+            }
+        }
+    }
+
+    async fn submit(&self, io: &Io, ledger: &mut Vec<Job>) -> Result<u64, String> {
+        let id = FIRST_ID + ledger.len() as u64;
+        let sent_at = io.drill_time();
+
+        let result = match self.perform(io, &self.submit, id).await {
+            Ok(Said::Text(_)) => Ok(id),
+            Ok(Said::Nothing) => Err("`submit` gets 404 or nil".to_owned()),
+            Err(why) => Err(format!("`submit` {why}")),
+        };
+        io.print(match &result {
+            Ok(_) => format!("job {id} is accepted"),
+            Err(why) => format!("job {id} has an unknown outcome: {why}"),
+        });
+
+        ledger.push(Job { id, sent_at, accepted_at: result.is_ok().then(|| io.drill_time()) });
+        result
+    }
+
+    /// How often each of these jobs was done.
+    async fn counts(&self, io: &Io, ids: &[u64]) -> Result<BTreeMap<u64, u64>, String> {
+        let ask = async |id| self.perform(io, &self.count, id).await.map_err(|why| format!("`count` {why}"));
+        let mut counts: BTreeMap<u64, u64> = ids.iter().map(|id| (*id, 0)).collect();
+
+        if self.lists_jobs {
+            let Said::Text(list) = ask(0).await? else { return Ok(counts) };
+            for id in list.split(|char: char| !char.is_ascii_digit()).filter_map(|word| word.parse().ok()) {
+                counts.entry(id).and_modify(|count| *count += 1);
+            }
+            return Ok(counts);
+        }
+
+        for (id, count) in &mut counts {
+            let Said::Text(text) = ask(*id).await? else { continue };
+            let number = self.value.as_ref().map_or_else(|| last_number(&text), |value| value.find(&text));
+            let is_blank = ["", "null"].contains(&text.trim());
+            *count = number.or(is_blank.then_some(0)).ok_or_else(|| {
+                format!("`count` gives no number: {:?}", shortened(text.trim(), QUOTED_MAX))
+            })?;
+        }
+        Ok(counts)
+    }
+
+    /// The error follows the name of the key.
+    async fn perform(&self, io: &Io, action: &Action, id: u64) -> Result<Said, String> {
+        let value_of = |word: &str| (word == "id").then(|| id.to_string());
+
+        let (service, exchange) = match action {
+            Action::Request { service, exchange } => (service, exchange),
+            Action::Command(command) => {
+                // Its host replaces the other placeholders, and removes escapes.
+                let command = command.replace("{id}", &id.to_string());
+                let (ending, _) = io.run(command, self.client.patience, None).await;
+                return if ending.is_success() { Ok(Said::Text(ending.output)) } else { Err(ending.how) };
+            }
+        };
+
+        let exchange = exchange.filled(|text| placeholders::expand(text, Syntax::Request, value_of));
+        let port = exchange.port.map_or_else(|| io.port_of(service, None), Ok)?;
+        let framing = match &exchange.speaks {
+            Speaks::Http { method, .. } => Framing::Http { is_head: method == "HEAD" },
+            Speaks::Lines(_) | Speaks::Redis(_) => Framing::Line,
+        };
+        let bytes = exchange.to_bytes(&format!("{service}:{port}"), &self.headers);
+
+        let outgoing =
+            Outgoing { service: service.clone(), port, bytes, framing, timeout: self.client.patience };
+        let answer = io.send(outgoing).await.map_err(|why| format!("gets {}", why.text()))?;
+        understand(&answer, framing)
+    }
+}
+
+fn understand(answer: &[u8], framing: Framing) -> Result<Said, String> {
+    let quoted = |text: &str| format!("{:?}", shortened(text.trim(), QUOTED_MAX));
+
+    if let Framing::Http { is_head } = framing {
+        let (response, _) = Response::parse(answer, is_head, true).expect("the connection has parsed it");
+        return match response.status {
+            200..300 => Ok(Said::Text(response.text().into_owned())),
+            404 => Ok(Said::Nothing),
+            status => Err(format!("gets status {status}: {}", quoted(&response.text()))),
+        };
+    }
+
+    match line(answer).expect("the connection has parsed it") {
+        (200, text) if !is_complaint(&text) => Ok(Said::Text(text)),
+        (404, _) => Ok(Said::Nothing),
+        _ => Err(format!("gets {}", quoted(&String::from_utf8_lossy(answer)))),
+    }
+}

@@ -1,0 +1,220 @@
+//! Where a value is in an answer, in terms that also hold for the answers of other visits.
+
+use std::ops::Range;
+
+use serde_json::Value;
+
+use super::parts::percent_decode;
+use super::words::{occurrences, tags};
+use crate::workloads::http::Response;
+
+/// How much of the text before a value is remembered, and how much of that has to match.
+const CONTEXT_BYTES_MAX: usize = 40;
+const CONTEXT_BYTES_MIN: usize = 2;
+/// A fresh name that is further from a value says nothing about it.
+const NEIGHBOUR_BYTES_MAX: usize = 600;
+
+/// The recorded fresh names, each with its spelling in one visit.
+pub(super) type Spelling<'a> = &'a dyn Fn(&str) -> String;
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Locator {
+    pub(super) field: Field,
+    /// `None` if the value is the whole field.
+    pub(super) within: Option<Context>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Field {
+    Json(Vec<Step>),
+    Header(String),
+    Cookie { name: String, is_decoded: bool },
+    Body,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Step {
+    Key(String),
+    /// A list may have the objects of other visits too, so a fresh name in the element goes before its position.
+    Element {
+        position: usize,
+        label: Option<String>,
+    },
+}
+
+/// Where a value is in a text.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Context {
+    before: String,
+    /// The character behind the value, unless the text ends there.
+    terminator: Option<char>,
+    is_number: bool,
+    /// How many earlier places have the same text before them.
+    position: usize,
+    /// The nearest fresh name, and whether it comes before the value.
+    label: Option<(String, bool)>,
+}
+
+/// A string or a number as it appears in a request.
+pub(super) fn scalar(value: &Value) -> Option<String> {
+    match value {
+        Value::String(text) => Some(text.clone()),
+        Value::Number(number) => Some(number.to_string()),
+        Value::Null | Value::Bool(_) | Value::Array(_) | Value::Object(_) => None,
+    }
+}
+
+/// Whether any string in a value passes a test.
+pub(super) fn has_string(value: &Value, test: &dyn Fn(&str) -> bool) -> bool {
+    match value {
+        Value::String(text) => test(text),
+        Value::Array(elements) => elements.iter().any(|element| has_string(element, test)),
+        Value::Object(fields) => fields.values().any(|field| has_string(field, test)),
+        Value::Null | Value::Bool(_) | Value::Number(_) => false,
+    }
+}
+
+impl Locator {
+    pub(super) const fn whole(field: Field) -> Self {
+        Self { field, within: None }
+    }
+
+    /// Whether it can only ever find a value of the visit's own objects.
+    pub(super) fn is_labelled(&self) -> bool {
+        let is_label = |step: &Step| matches!(step, Step::Element { label: Some(_), .. });
+        matches!(&self.field, Field::Json(steps) if steps.iter().any(is_label))
+            || self.within.as_ref().is_some_and(|context| context.label.is_some())
+    }
+
+    /// `json` is the parsed body of the response.
+    pub(super) fn find(
+        &self,
+        response: &Response,
+        json: Option<&Value>,
+        spelling: Spelling<'_>,
+    ) -> Option<String> {
+        let text = match &self.field {
+            Field::Json(steps) => {
+                scalar(steps.iter().try_fold(json?, |value, step| step.take(value, spelling))?)?
+            }
+            Field::Header(name) => response.headers.get(name)?.to_owned(),
+            Field::Cookie { name, is_decoded } => {
+                let (_, value) = response.cookies().filter(|(own, _)| own == name).last()?;
+                if *is_decoded { percent_decode(value) } else { value.to_owned() }
+            }
+            Field::Body => unescaped(&response.text()),
+        };
+
+        match &self.within {
+            Some(context) => context.find(&text, spelling),
+            None => Some(text.trim().to_owned()).filter(|text| !text.is_empty()),
+        }
+    }
+}
+
+/// A page without the escapes that templates apply to the characters of tokens.
+pub(super) fn unescaped(page: &str) -> String {
+    const ESCAPES: [(&str, &str); 9] = [
+        ("&#43;", "+"),
+        ("&#x2B;", "+"),
+        ("&#47;", "/"),
+        ("&#x2F;", "/"),
+        ("\\/", "/"),
+        ("&#61;", "="),
+        ("&#x3D;", "="),
+        ("&quot;", "\""),
+        ("&amp;", "&"),
+    ];
+    ESCAPES.iter().fold(page.to_owned(), |page, (escape, char)| page.replace(escape, char))
+}
+
+impl Step {
+    fn take<'v>(&self, value: &'v Value, spelling: Spelling<'_>) -> Option<&'v Value> {
+        match self {
+            Self::Key(key) => value.get(key).or_else(|| value.get(spelling(key))),
+            Self::Element { position, label: None } => value.get(position),
+            Self::Element { label: Some(label), .. } => {
+                let name = spelling(label);
+                value.as_array()?.iter().find(|element| has_string(element, &|text| text == name))
+            }
+        }
+    }
+}
+
+impl Context {
+    /// Describes the value at `place`. `fresh` are the recorded names that differ in each visit.
+    pub(super) fn of(text: &str, place: Range<usize>, fresh: &[String]) -> Self {
+        let start = text.ceil_char_boundary(place.start.saturating_sub(CONTEXT_BYTES_MAX));
+        let mut before = &text[start..place.start];
+
+        // Ids and fresh names differ in each visit, and would tie the context to the recording.
+        let after_digits = before.rfind(|char: char| char.is_ascii_digit()).map(|digit| digit + 1);
+        let after_names = fresh.iter().filter_map(|name| Some(before.rfind(name.as_str())? + name.len()));
+        let cut = after_names.chain(after_digits).max().unwrap_or_default();
+        if before.len() - cut >= CONTEXT_BYTES_MIN {
+            before = &before[cut..];
+        }
+
+        let is_number = super::words::is_number(&text[place.clone()]);
+        let terminator = text[place.end..].chars().next();
+        let mut context = Self { before: before.to_owned(), terminator, is_number, position: 0, label: None };
+
+        let candidates = context.candidates(text, before);
+        context.position = candidates.iter().take_while(|other| other.start < place.start).count();
+
+        // A label must not lead from a token in the page's form to a name that happens to be listed nearby.
+        let is_one_of_many =
+            is_number || candidates.iter().any(|other| text[other.clone()] != text[place.clone()]);
+        let names = fresh.iter().flat_map(|name| occurrences(text, name).map(move |at| (name, at)));
+        let nearest = names.min_by_key(|(_, at)| distance(at, &place));
+        if let Some((name, at)) = nearest.filter(|(_, at)| distance(at, &place) <= NEIGHBOUR_BYTES_MAX)
+            && (is_one_of_many || before.ends_with('/'))
+        {
+            context.label = Some((name.clone(), at.start < place.start));
+        }
+        context
+    }
+
+    fn candidates(&self, text: &str, before: &str) -> Vec<Range<usize>> {
+        let is_end = |char: char| {
+            let is_delimiter =
+                char.is_whitespace() || "\"'<>".contains(char) || Some(char) == self.terminator;
+            is_delimiter || self.is_number && !char.is_ascii_digit()
+        };
+        let value_at = |start: usize| start..start + text[start..].find(is_end).unwrap_or(text.len() - start);
+
+        if before.is_empty() {
+            return Vec::from_iter(Some(value_at(0)).filter(|place| !place.is_empty()));
+        }
+        let starts = text.match_indices(before).map(|(start, _)| start + before.len());
+        starts.map(value_at).filter(|place| !place.is_empty()).collect()
+    }
+
+    fn find(&self, text: &str, spelling: Spelling<'_>) -> Option<String> {
+        let cuts = self.before.char_indices().map(|(cut, _)| cut);
+        let cuts = cuts.filter(|cut| *cut > 0 && self.before.len() - cut >= CONTEXT_BYTES_MAX / 4);
+        let mut all = [0].into_iter().chain(cuts).map(|cut| self.candidates(text, &self.before[cut..]));
+        let candidates = all.find(|candidates| !candidates.is_empty())?;
+
+        let Some((label, is_before)) = &self.label else {
+            let place = candidates.get(self.position).or(candidates.last())?;
+            return Some(text[place.clone()].to_owned());
+        };
+
+        let name = spelling(label);
+        let names: Vec<Range<usize>> = occurrences(text, &name).collect();
+        let pairs = candidates.iter().flat_map(|place| names.iter().map(move |at| (place, at)));
+        let (place, _) = pairs
+            .filter(|(place, at)| (at.start < place.start) == *is_before)
+            .filter(|(place, at)| distance(at, place) <= NEIGHBOUR_BYTES_MAX * 2)
+            .min_by_key(|(place, at)| distance(at, place))?;
+
+        // The slug of another visit is never the right value.
+        let value = &text[place.clone()];
+        tags(value).all(|tag| name.contains(&value[tag])).then(|| value.to_owned())
+    }
+}
+
+fn distance(one: &Range<usize>, other: &Range<usize>) -> usize {
+    one.start.saturating_sub(other.end).max(other.start.saturating_sub(one.end))
+}

@@ -1,0 +1,438 @@
+//! Decides which values of a recording are fresh in each visit, and which are carried from answers into later requests.
+//!
+//! The rules here are guesses. [`learn`](super::learn) plays each plan, and tries its [alternatives](Plan::alternatives) if it fails.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use super::locator::Locator;
+use super::parts::{self, Encoding, Part, Place, Role};
+use super::recording::{Entry, Recording};
+use super::sources::{Source, Sources};
+use super::words::{
+    self, is_number, is_uuid, name_words, names_credential, names_id, names_text, noun, occurrences,
+};
+
+/// A number with fewer digits may equal an id by chance.
+const LONG_DIGITS: usize = 6;
+const FRESH_BYTES_MAX: usize = 4_096;
+/// A request with one of these in its path uses an account, and creates none.
+const LOGIN_WORDS: [&str; 8] =
+    ["login", "signin", "session", "sessions", "token", "tokens", "authenticate", "password"];
+
+/// A short number in a request: what it is the id of, and its digits.
+type NumberKey = (String, String);
+
+/// Corrections of the guesses, by the user or by trial.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(super) struct Choices {
+    pub(super) fresh: BTreeSet<String>,
+    pub(super) fixed: BTreeSet<String>,
+    /// For a number with several possible sources, the rank of the one to take.
+    sources: BTreeMap<NumberKey, usize>,
+}
+
+/// A value that an answer gives, and a later request takes.
+#[derive(Debug, Clone)]
+pub(super) struct Variable {
+    pub(super) name: String,
+    pub(super) recorded: String,
+    /// The request whose answer has it.
+    pub(super) request: usize,
+    pub(super) locator: Locator,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Substitute {
+    Fresh(String),
+    Variable(usize),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Template {
+    pub(super) part: Part,
+    /// Disjoint ranges of the part's text, in ascending order.
+    pub(super) substitutes: Vec<(Range<usize>, Substitute)>,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct PlannedRequest {
+    pub(super) entry: Entry,
+    pub(super) is_write: bool,
+    pub(super) places: Vec<(Place, Vec<Template>)>,
+    /// The short numbers in it, each with the number of its possible sources.
+    numbers: Vec<(NumberKey, usize)>,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct Plan {
+    pub(super) requests: Vec<PlannedRequest>,
+    pub(super) variables: Vec<Variable>,
+    /// The recorded values that differ in each visit, in the order of their first use.
+    pub(super) fresh: Vec<String>,
+    /// Whether the recorder has removed all cookies, as Chrome does by default.
+    pub(super) lacks_cookies: bool,
+    choices: Choices,
+}
+
+impl Template {
+    fn substitute(&mut self, place: Range<usize>, substitute: Substitute) {
+        if self.is_free(&place) {
+            let position = self.substitutes.partition_point(|(other, _)| other.start < place.start);
+            self.substitutes.insert(position, (place, substitute));
+        }
+    }
+
+    fn is_free(&self, place: &Range<usize>) -> bool {
+        self.substitutes.iter().all(|(other, _)| other.end <= place.start || place.end <= other.start)
+    }
+
+    /// Whether the client has chosen the whole text, so that it could be a fresh name.
+    fn may_be_fresh(&self) -> bool {
+        let Part { text, role, name, encoding, .. } = &self.part;
+        let is_json_number = *encoding == Encoding::Plain && text.parse::<f64>().is_ok() && !is_number(text);
+
+        matches!(role, Role::Field | Role::Segment | Role::Header)
+            && self.substitutes.is_empty()
+            && (1..=FRESH_BYTES_MAX).contains(&text.trim().len())
+            && !is_json_number
+            && !names_credential(name)
+    }
+}
+
+impl PlannedRequest {
+    fn new(entry: &Entry) -> Self {
+        let template = |part| Template { part, substitutes: Vec::new() };
+        let places = parts::split(&entry.request).into_iter();
+        let places =
+            places.map(|(place, parts)| (place, parts.into_iter().map(template).collect())).collect();
+
+        Self { entry: entry.clone(), is_write: entry.is_write, places, numbers: Vec::new() }
+    }
+
+    pub(super) fn templates(&self) -> impl Iterator<Item = &Template> {
+        self.places.iter().flat_map(|(_, templates)| templates).filter(|it| it.part.role != Role::Syntax)
+    }
+
+    fn templates_mut(&mut self) -> impl Iterator<Item = &mut Template> {
+        self.places.iter_mut().flat_map(|(_, templates)| templates).filter(|it| it.part.role != Role::Syntax)
+    }
+
+    pub(super) fn sends(&self, word: &str) -> bool {
+        self.templates().any(|template| occurrences(&template.part.text, word).next().is_some())
+    }
+
+    pub(super) fn fresh_values(&self) -> impl Iterator<Item = &String> {
+        let substitutes = self.templates().flat_map(|template| &template.substitutes);
+        substitutes.filter_map(|(_, it)| if let Substitute::Fresh(value) = it { Some(value) } else { None })
+    }
+
+    /// The values that it probably makes up.
+    fn guess_fresh(&self) -> Vec<String> {
+        let request = &self.entry.request;
+        let path_words = request.path().split('/').map(|segment| name_words(segment).concat());
+        if !self.is_write || path_words.last().is_some_and(|word| LOGIN_WORDS.contains(&word.as_str())) {
+            return Vec::new();
+        }
+
+        // `PUT /buckets/shop` makes up its last segment.
+        let last_segment = self.templates().filter(|it| it.part.role == Role::Segment).last();
+        let is_new_key = |template: &Template| {
+            request.method == "PUT" && last_segment == Some(template) && !template.part.name.is_empty()
+        };
+        let is_made_up = |template: &&Template| {
+            let Part { text, role, name, .. } = &template.part;
+            let is_name = *role == Role::Field && names_text(name) && (!is_number(text) || name == "id");
+            is_name || is_uuid(text) || is_new_key(template) || name.eq_ignore_ascii_case("idempotency-key")
+        };
+
+        let made_up = self.templates().filter(|template| template.may_be_fresh()).filter(is_made_up);
+        made_up.map(|template| template.part.text.trim().to_owned()).collect()
+    }
+}
+
+/// The words of a text that could be one value, longest first.
+fn candidates(text: &str) -> Vec<&str> {
+    let words = text.split(|char: char| char.is_whitespace() || "\"',;&(){}[]<>\\".contains(char));
+    let pieces = words.clone().flat_map(|word| word.split(['/', '=', '?', ':']));
+
+    let mut all: Vec<&str> = [text].into_iter().chain(words).chain(pieces).collect();
+    all.retain(|word| {
+        (3..=FRESH_BYTES_MAX).contains(&word.len()) && (!is_number(word) || word.len() >= LONG_DIGITS)
+    });
+    all.sort_by_key(|word| (std::cmp::Reverse(word.len()), *word));
+    all.dedup();
+    all
+}
+
+/// The short numbers in a part, each with the name of its field.
+fn short_numbers(part: &Part) -> Vec<(Range<usize>, String)> {
+    let is_short = |word: &str| is_number(word) && word.len() < LONG_DIGITS;
+    if is_short(&part.text) {
+        return vec![(0..part.text.len(), part.name.clone())];
+    }
+
+    // As in a query of GraphQL, a URL, or JSON inside a parameter.
+    let mut found = Vec::new();
+    let words: BTreeSet<&str> =
+        part.text.split(|char: char| !char.is_alphanumeric()).filter(|it| is_short(it)).collect();
+    for place in words.into_iter().flat_map(|word| occurrences(&part.text, word)) {
+        let before = &part.text[..place.start];
+        let name = before.trim_end_matches(|char: char| "\"':=/ ".contains(char));
+        let name = name.rsplit(|char: char| !char.is_alphabetic() && char != '_').next().unwrap_or_default();
+
+        if names_id(name) || before.ends_with('/') && !name.is_empty() {
+            found.push((place, name.to_owned()));
+        } else if names_id(&part.name) && part.text.chars().all(|char| char == ',' || char.is_ascii_digit()) {
+            found.push((place, part.name.clone()));
+        }
+    }
+    found
+}
+
+impl Plan {
+    pub(super) fn new(recording: &Recording, choices: &Choices) -> Self {
+        let requests = recording.entries.iter().map(PlannedRequest::new).collect();
+        let lacks_cookies =
+            recording.entries.iter().all(|entry| entry.request.headers.get("cookie").is_none());
+        let mut plan = Self {
+            requests,
+            variables: Vec::new(),
+            fresh: Vec::new(),
+            lacks_cookies,
+            choices: choices.clone(),
+        };
+
+        // Fresh names are those that no answer has given, and they in turn label the elements in which answers give values.
+        plan.clone().find_fresh(recording, &mut plan.fresh);
+        plan.carry_values(recording);
+
+        let mut longest_first = plan.fresh.clone();
+        longest_first.sort_by_key(|value| std::cmp::Reverse(value.len()));
+        for template in plan.requests.iter_mut().flat_map(PlannedRequest::templates_mut) {
+            longest_first.iter().for_each(|value| substitute_fresh(template, value));
+        }
+        plan
+    }
+
+    fn find_fresh(mut self, recording: &Recording, fresh: &mut Vec<String>) {
+        self.carry_values(recording);
+
+        let mut account = BTreeSet::new();
+        for request in &self.requests {
+            let guessed = request.guess_fresh();
+            let chosen = self.choices.fresh.iter().filter(|value| request.sends(value));
+            let guessed =
+                guessed.iter().filter(|it| !account.contains(*it) && !self.choices.fixed.contains(*it));
+
+            for value in guessed.chain(chosen) {
+                if !fresh.contains(value) {
+                    fresh.push(value.clone());
+                }
+            }
+
+            // The name with which the visit has logged in exists already.
+            if request.is_write {
+                account.extend(request.templates().map(|template| template.part.text.clone()));
+            }
+        }
+    }
+
+    fn carry_values(&mut self, recording: &Recording) {
+        let fresh = self.fresh.clone();
+        let sources: Vec<Sources<'_>> =
+            recording.entries.iter().map(|entry| Sources::of(entry, &fresh)).collect();
+        let mut known_words = BTreeMap::new();
+        let mut known_numbers = BTreeMap::new();
+
+        for index in 0..self.requests.len() {
+            let mut request = self.requests[index].clone();
+            let segments = request.entry.request.path().split('/');
+            let collection = segments.map(noun).rfind(|noun| !noun.is_empty()).unwrap_or_default();
+            let mut numbers = Vec::new();
+
+            for template in request.templates_mut() {
+                let part = template.part.clone();
+                for word in candidates(&part.text) {
+                    // A field has the name of its own value only if that is generated.
+                    let is_plain_key = part.role == Role::Key && !words::is_opaque(word);
+                    let places: Vec<_> =
+                        occurrences(&part.text, word).filter(|it| template.is_free(it)).collect();
+                    if places.is_empty() || is_plain_key {
+                        continue;
+                    }
+
+                    let found = known_words
+                        .entry(word.to_owned())
+                        .or_insert_with(|| self.word(word, &sources[..index]));
+                    for (place, variable) in places.into_iter().zip(found.iter().cycle()) {
+                        template.substitute(place, Substitute::Variable(*variable));
+                    }
+                }
+
+                for (place, name) in short_numbers(&part).into_iter().filter(|_| part.role != Role::Cookie) {
+                    let own_noun = Some(noun(&name)).filter(|noun| !noun.is_empty());
+                    let key =
+                        (own_noun.unwrap_or_else(|| collection.clone()), part.text[place.clone()].to_owned());
+                    let is_id = part.role == Role::Segment || names_id(&name);
+
+                    let decide = || self.number(&key, is_id, &sources[..index]);
+                    let (variable, options) = *known_numbers.entry(key.clone()).or_insert_with(decide);
+                    numbers.push((key, options));
+                    if let Some(variable) = variable {
+                        template.substitute(place, Substitute::Variable(variable));
+                    }
+                }
+            }
+
+            request.numbers = numbers;
+            self.requests[index] = request;
+        }
+    }
+
+    fn add_variable(&mut self, request: usize, source: Source, recorded: &str) -> usize {
+        let known =
+            self.variables.iter().position(|it| it.request == request && it.locator == source.locator);
+        known.unwrap_or_else(|| {
+            let Source { name, locator, .. } = source;
+            self.variables.push(Variable { name, recorded: recorded.to_owned(), request, locator });
+            self.variables.len() - 1
+        })
+    }
+
+    /// The variable of a word that a request sends for the first time, if an earlier answer has it.
+    fn word(&mut self, word: &str, earlier: &[Sources<'_>]) -> Option<usize> {
+        let is_chosen = self.choices.fixed.contains(word) || self.choices.fresh.contains(word);
+        if is_chosen || self.requests[..earlier.len()].iter().any(|request| request.sends(word)) {
+            return None;
+        }
+
+        let (request, source) =
+            earlier.iter().enumerate().find_map(|(index, it)| Some((index, it.of_word(word)?)))?;
+        Some(self.add_variable(request, source, word))
+    }
+
+    /// The variable of a short number, if it gets one, and how many options there are.
+    fn number(&mut self, key: &NumberKey, is_id: bool, earlier: &[Sources<'_>]) -> (Option<usize>, usize) {
+        let (noun, digits) = key;
+        if self.choices.fixed.contains(digits) || self.choices.fresh.contains(digits) {
+            return (None, 1);
+        }
+
+        let mut found = Vec::new();
+        for (index, sources) in earlier.iter().enumerate() {
+            found.extend(sources.of_number(digits).into_iter().map(|source| (index, source)));
+        }
+
+        // In a new database all ids are 1. The first answer with the right noun has created the object. Without one, guess the latest write.
+        let rank = |(index, source): &(usize, Source)| {
+            let is_related = source.noun == *noun;
+            let order = if is_related { *index } else { earlier.len() - index };
+            (!is_related, !self.requests[*index].is_write, order)
+        };
+        found.sort_by_key(rank);
+
+        let is_related = found.first().is_some_and(|(_, source)| source.noun == *noun);
+        let mut options: Vec<_> = found.into_iter().take(3).map(Some).collect();
+        options.insert(if is_id || is_related { options.len() } else { 0 }, None);
+
+        let count = options.len();
+        let chosen =
+            options.into_iter().nth(self.choices.sources.get(key).copied().unwrap_or_default()).flatten();
+        (chosen.map(|(request, source)| self.add_variable(request, source, digits)), count)
+    }
+
+    /// Other choices that could make this request work. `is_conflict` says that it may have failed because it was sent before.
+    pub(super) fn alternatives(&self, index: usize, is_conflict: bool) -> Vec<Choices> {
+        let request = &self.requests[index];
+        let with = |change: &dyn Fn(&mut Choices)| {
+            let mut choices = self.choices.clone();
+            change(&mut choices);
+            choices
+        };
+
+        let guessed: BTreeSet<&String> =
+            request.fresh_values().filter(|it| !self.choices.fresh.contains(*it)).collect();
+        let given = self.variables.iter().filter(|variable| variable.request == index).map(|it| &it.recorded);
+        let each = guessed.iter().copied().chain(given);
+        let mut fixing: Vec<Choices> =
+            each.map(|value| with(&|it| _ = it.fixed.insert(value.clone()))).collect();
+        fixing.extend(
+            (guessed.len() > 1).then(|| with(&|it| it.fixed.extend(guessed.iter().copied().cloned()))),
+        );
+
+        let mut sources = Vec::new();
+        for (key, options) in &request.numbers {
+            sources.extend((0..*options).map(|rank| with(&|it| _ = it.sources.insert(key.clone(), rank))));
+        }
+        sources
+            .retain(|choices| choices.sources.values().sum::<usize>() > self.choices.sources.values().sum());
+
+        let last_segment = request.templates().filter(|it| it.part.role == Role::Segment).last();
+        let is_value = |it: &&Template| it.part.role == Role::Field || Some(*it) == last_segment;
+        let values = request.templates().filter(|it| request.is_write && it.may_be_fresh()).filter(is_value);
+        let values =
+            values.map(|it| it.part.text.trim()).filter(|value| !self.choices.fixed.contains(*value));
+        let freshening: Vec<Choices> =
+            values.map(|value| with(&|it| _ = it.fresh.insert(value.to_owned()))).collect();
+
+        if is_conflict {
+            [sources, freshening, fixing].concat()
+        } else {
+            [sources, fixing, freshening].concat()
+        }
+    }
+
+    /// The positions of its writes.
+    pub(super) fn writes(&self) -> Vec<usize> {
+        (0..self.requests.len()).filter(|index| self.requests[*index].is_write).collect()
+    }
+
+    /// The positions of its reads, each once.
+    pub(super) fn distinct_reads(&self) -> Vec<usize> {
+        let gives_value = |index: usize| self.variables.iter().any(|variable| variable.request == index);
+        let is_repeated = |index: usize| {
+            let request = &self.requests[index];
+            let is_same = |other: &PlannedRequest| {
+                other.entry.request.method == request.entry.request.method && other.places == request.places
+            };
+            self.requests[..index].iter().any(is_same)
+        };
+
+        let reads = (0..self.requests.len()).filter(|index| !self.requests[*index].is_write);
+        reads.filter(|index| gives_value(*index) || !is_repeated(*index)).collect()
+    }
+
+    /// The method and the recorded path of a request. Its query may have credentials, and is left out.
+    pub(super) fn line(&self, index: usize) -> String {
+        let request = &self.requests[index].entry.request;
+        format!("{} {}", request.method, firedrill::say::shortened(request.path(), 80))
+    }
+
+    /// How messages refer to a request.
+    pub(super) fn name(&self, index: usize) -> String {
+        format!("request {} (`{}`)", index + 1, self.line(index))
+    }
+}
+
+fn substitute_fresh(template: &mut Template, value: &str) {
+    let Part { text, role, name, encoding, .. } = template.part.clone();
+
+    // A short name such as "test" must not change a password, a path or a key that merely contains it.
+    let is_whole = text.trim() == value;
+    let is_searched = match role {
+        Role::Syntax | Role::Cookie => false,
+        Role::Key => is_whole && is_uuid(value),
+        _ if is_number(value) => is_whole,
+        Role::Segment => is_whole || text.contains(':'),
+        Role::Field => !names_credential(&name),
+        Role::Header => encoding == Encoding::Basic || !names_credential(&name),
+    };
+
+    let end = if encoding == Encoding::Basic { text.find(':').unwrap_or_default() } else { text.len() };
+    if is_searched {
+        for place in occurrences(&text[..end], value) {
+            template.substitute(place, Substitute::Fresh(value.to_owned()));
+        }
+    }
+}

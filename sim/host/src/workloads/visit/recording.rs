@@ -1,0 +1,194 @@
+//! The requests of a visit that are played, with the answers that they had when they were recorded.
+
+use std::collections::BTreeMap;
+
+use firedrill::scenario::stack::VisitKeys;
+
+use crate::workloads::http::{Request, Response};
+use crate::workloads::io::Captured;
+
+/// The learning plays the start of the visit twice for each write, so its cost grows with the square of this.
+pub(super) const REQUESTS_MAX: usize = 200;
+
+const STATIC_EXTENSIONS: [&str; 18] = [
+    "css",
+    "js",
+    "mjs",
+    "map",
+    "wasm",
+    "png",
+    "jpg",
+    "jpeg",
+    "gif",
+    "webp",
+    "avif",
+    "svg",
+    "ico",
+    "woff",
+    "woff2",
+    "ttf",
+    "otf",
+    "webmanifest",
+];
+const STATIC_TYPES: [&str; 4] = ["text/css", "javascript", "image/", "font"];
+
+/// Headers that describe one connection, or what the recorder's cache held.
+const DROPPED_HEADERS: [&str; 10] = [
+    "connection",
+    "keep-alive",
+    "proxy-connection",
+    "proxy-authorization",
+    "te",
+    "expect",
+    "upgrade",
+    "transfer-encoding",
+    "content-length",
+    "accept-encoding",
+];
+const CACHE_HEADERS: [&str; 2] = ["if-none-match", "if-modified-since"];
+
+/// Words in the path of a `GET` that changes something.
+const CHANGING_WORDS: [&str; 7] = ["logout", "signout", "sign_out", "sign-out", "delete", "remove", "toggle"];
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Entry {
+    pub(super) request: Request,
+    pub(super) response: Response,
+    pub(super) is_write: bool,
+}
+
+#[derive(Debug, Default, PartialEq, Eq)]
+pub(super) struct Recording {
+    pub(super) entries: Vec<Entry>,
+    /// The port to which its requests went.
+    pub(super) port: Option<u16>,
+    /// How many requests are not played, for each reason.
+    pub(super) left_out: BTreeMap<&'static str, usize>,
+}
+
+/// Why there is no recording.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Unusable {
+    /// In words that follow the name of the file.
+    pub(super) why: String,
+    pub(super) help: String,
+}
+
+impl Unusable {
+    pub(super) fn new(why: impl Into<String>, help: impl Into<String>) -> Self {
+        Self { why: why.into(), help: help.into() }
+    }
+}
+
+/// Whether a request begins with a pattern such as `GET /events`, or `/events` for any method.
+fn matches(pattern: &str, request: &Request) -> bool {
+    let line = format!("{} {}", request.method, request.target);
+    line.starts_with(pattern) || request.target.starts_with(pattern)
+}
+
+fn is_graphql_query(request: &Request) -> bool {
+    let Ok(body) = serde_json::from_slice::<serde_json::Value>(&request.body) else { return false };
+    let query = body["query"].as_str().unwrap_or_default().trim_start();
+
+    (query.starts_with('{') || query.starts_with("query"))
+        && query.contains('}')
+        && !query.contains("mutation")
+}
+
+fn is_write(request: &Request, keys: &VisitKeys) -> bool {
+    if keys.writes.iter().any(|pattern| matches(pattern, request)) {
+        return true;
+    }
+    if keys.reads.iter().any(|pattern| matches(pattern, request)) || is_graphql_query(request) {
+        return false;
+    }
+
+    let path = request.path().to_ascii_lowercase();
+    let has_changing_word = path.split(['/', '.']).any(|segment| CHANGING_WORDS.contains(&segment));
+    has_changing_word || !["GET", "HEAD", "PROPFIND", "REPORT", "QUERY"].contains(&request.method.as_str())
+}
+
+impl Recording {
+    pub(super) fn of_command(captured: Vec<Captured>, keys: &VisitKeys) -> Result<Self, Unusable> {
+        let port = keys.port.unwrap_or(captured[0].port);
+
+        let mut recording = Self { port: Some(port), ..Self::default() };
+        for Captured { port: own_port, request, response } in captured {
+            if own_port == port {
+                recording.add(request, response, keys);
+            } else {
+                recording.leave_out("other ports");
+            }
+        }
+        recording.finish()
+    }
+
+    pub(super) fn leave_out(&mut self, reason: &'static str) {
+        *self.left_out.entry(reason).or_default() += 1;
+    }
+
+    pub(super) fn add(&mut self, mut request: Request, response: Response, keys: &VisitKeys) {
+        if let Some(reason) = self.reason_to_leave_out(&request, &response, keys) {
+            return self.leave_out(reason);
+        }
+
+        let is_write = is_write(&request, keys);
+        request.headers.0.retain(|(name, _)| {
+            let name = name.to_ascii_lowercase();
+            let is_of_cache = !is_write && CACHE_HEADERS.contains(&name.as_str());
+            !is_of_cache && !DROPPED_HEADERS.contains(&name.as_str())
+        });
+        self.entries.push(Entry { request, response, is_write });
+    }
+
+    fn reason_to_leave_out(
+        &self,
+        request: &Request,
+        response: &Response,
+        keys: &VisitKeys,
+    ) -> Option<&'static str> {
+        let content_type = response.headers.get("content-type").unwrap_or_default();
+        let extension = request.path().rsplit_once('.').map(|(_, extension)| extension.to_ascii_lowercase());
+        let looks_static = extension.is_some_and(|extension| STATIC_EXTENSIONS.contains(&extension.as_str()))
+            || STATIC_TYPES.iter().any(|kind| content_type.contains(kind));
+
+        // A file that the visit has uploaded is data.
+        let is_uploaded =
+            self.entries.iter().any(|entry| entry.is_write && entry.request.path() == request.path());
+        let is_asked_for = keys.reads.iter().chain(&keys.writes).any(|pattern| matches(pattern, request));
+
+        if keys.skip.iter().any(|pattern| matches(pattern, request)) {
+            Some("named by `skip`")
+        } else if ["OPTIONS", "CONNECT"].contains(&request.method.as_str()) {
+            Some("preflights")
+        } else if response.status == 101 || content_type.contains("event-stream") {
+            Some("streams")
+        } else if response.status < 200 || response.status >= 500 {
+            Some("failed requests")
+        } else if request.method == "GET" && looks_static && !is_uploaded && !is_asked_for {
+            Some("static files")
+        } else {
+            None
+        }
+    }
+
+    pub(super) fn finish(self) -> Result<Self, Unusable> {
+        let count = self.entries.len();
+        if count == 0 {
+            let reasons: Vec<&str> = self.left_out.keys().copied().collect();
+            let only =
+                if reasons.is_empty() { String::new() } else { format!(", only {}", reasons.join(" and ")) };
+            return Err(Unusable::new(
+                format!("has no request to play{only}"),
+                "record a visit that creates something, and then reads it",
+            ));
+        }
+        if count > REQUESTS_MAX {
+            return Err(Unusable::new(
+                format!("has {count} requests to play, and the limit is {REQUESTS_MAX}"),
+                "record a shorter visit, or leave out polling requests with `skip`",
+            ));
+        }
+        Ok(self)
+    }
+}

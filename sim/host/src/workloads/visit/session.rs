@@ -1,0 +1,227 @@
+//! One visit: its fresh names, the values that its answers have given, and its cookies.
+
+use std::cell::Cell;
+use std::collections::BTreeMap;
+
+use firedrill_world::Duration;
+
+use super::parts::{Place, Role};
+use super::plan::{Plan, Substitute, Template};
+use super::words::{is_number, is_uuid, tag};
+use crate::workloads::http::{Headers, Request, Response};
+use crate::workloads::io::{Framing, Io, NoAnswer, Outgoing};
+
+/// How long a request is repeated while the service limits its rate, outside of the drill.
+const THROTTLED_FOR: Duration = Duration::from_secs(900);
+
+/// The service that is visited.
+pub(super) struct Server<'a> {
+    pub(super) io: &'a Io,
+    service: String,
+    port: u16,
+    patience: Duration,
+    /// The pause between two requests of a visit.
+    pub(super) every: Duration,
+    sessions: Cell<u32>,
+}
+
+#[derive(Debug, Clone)]
+pub(super) struct Session {
+    number: u32,
+    pub(super) tag: String,
+    /// The value of each variable of the plan, once an answer has given it.
+    pub(super) values: Vec<Option<String>>,
+    cookies: BTreeMap<String, String>,
+}
+
+/// What came of one request.
+#[derive(Debug)]
+pub(super) enum Step {
+    Unanswered(NoAnswer),
+    Answered {
+        response: Response,
+        /// The name of a variable that the answer should have given.
+        lacks: Option<String>,
+    },
+}
+
+impl<'a> Server<'a> {
+    pub(super) const fn new(
+        io: &'a Io,
+        service: String,
+        port: u16,
+        patience: Duration,
+        every: Duration,
+    ) -> Self {
+        Self { io, service, port, patience, every, sessions: Cell::new(0) }
+    }
+
+    pub(super) fn begin_session(&self, plan: &Plan) -> Session {
+        let number = self.sessions.get() + 1;
+        self.sessions.set(number);
+        Session {
+            number,
+            tag: tag(number),
+            values: vec![None; plan.variables.len()],
+            cookies: BTreeMap::new(),
+        }
+    }
+
+    async fn send_once(&self, request: &Request) -> Result<Response, NoAnswer> {
+        let is_head = request.method == "HEAD";
+        let outgoing = Outgoing {
+            service: self.service.clone(),
+            port: self.port,
+            bytes: request.to_bytes(),
+            framing: Framing::Http { is_head },
+            timeout: self.patience,
+        };
+
+        let answer = self.io.send(outgoing).await?;
+        Ok(Response::parse(&answer, is_head, true).expect("the connection has parsed it").0)
+    }
+
+    /// The learning and the audit send many requests at once, and must not be judged by a rate limit.
+    pub(super) async fn send(&self, request: &Request) -> Result<Response, NoAnswer> {
+        let since = self.io.now();
+        loop {
+            let answer = self.send_once(request).await;
+            let is_throttled = answer.as_ref().is_ok_and(|response| response.status == 429);
+            if !is_throttled || self.io.is_working() || !self.io.back_off(since, THROTTLED_FOR).await {
+                return answer;
+            }
+        }
+    }
+}
+
+impl Session {
+    /// What this visit sends for a recorded value that is fresh.
+    pub(super) fn spell(&self, value: &str) -> String {
+        if is_uuid(value) {
+            return format!("{}{:08x}", &value[..value.len() - 8], self.number);
+        }
+        if is_number(value) {
+            return format!("{}{:05}", value.trim_start_matches('0').max("1"), self.number);
+        }
+
+        // An address keeps its domain, and a file its extension.
+        let is_file = |dot: &usize| (2..=5).contains(&(value.len() - dot)) && !value.contains([' ', '/']);
+        let end = value.find('@').or_else(|| value.rfind('.').filter(is_file)).filter(|end| *end > 0);
+        let (start, rest) = value.split_at(end.unwrap_or(value.len()));
+
+        // In the host of a URL, a tag would name another host.
+        let lacks_path = value.split_once("://").is_some_and(|(_, address)| !address.contains('/'));
+        let separator = if lacks_path && rest.is_empty() { "/" } else { "" };
+        format!("{start}{separator}{}{rest}", self.tag)
+    }
+
+    /// `None` if the request takes a value that the visit does not have.
+    pub(super) fn render(&self, plan: &Plan, index: usize) -> Option<Request> {
+        let planned = &plan.requests[index];
+        let mut request = Request { headers: Headers::default(), ..planned.entry.request.clone() };
+
+        for (place, templates) in &planned.places {
+            let text = templates.iter().map(|template| self.fill(template)).collect::<Option<String>>()?;
+            match place {
+                Place::Target => request.target = text,
+                Place::Header(name) => {
+                    request.headers.0.push((name.clone(), text.replace(['\r', '\n'], " ")))
+                }
+                Place::Body => request.body = text.into_bytes(),
+            }
+        }
+
+        if plan.lacks_cookies && !self.cookies.is_empty() {
+            let cookies: Vec<String> =
+                self.cookies.iter().map(|(name, value)| format!("{name}={value}")).collect();
+            request.headers.0.push(("Cookie".to_owned(), cookies.join("; ")));
+        }
+        Some(request)
+    }
+
+    fn fill(&self, Template { part, substitutes }: &Template) -> Option<String> {
+        let mut text = String::new();
+        let mut copied = 0;
+        let mut is_complete = true;
+
+        for (place, substitute) in substitutes {
+            text.push_str(&part.text[copied..place.start]);
+            match substitute {
+                Substitute::Fresh(value) => text.push_str(&self.spell(value)),
+                Substitute::Variable(variable) => match &self.values[*variable] {
+                    Some(value) => text.push_str(value),
+                    None => is_complete = false,
+                },
+            }
+            copied = place.end;
+        }
+
+        // As in a browser, the latest cookie stands in for one from before the recording, or from an answer that has not come.
+        let is_traced = is_complete && !substitutes.is_empty();
+        if part.role == Role::Cookie
+            && !is_traced
+            && let Some(cookie) = self.cookies.get(&part.name)
+        {
+            return Some(cookie.clone());
+        }
+
+        if substitutes.is_empty() {
+            return Some(part.raw.clone());
+        }
+        is_complete.then(|| part.encoding.encode(&(text + &part.text[copied..])))
+    }
+
+    /// Takes the values of these variables from an answer, unless it has them. Returns the name of one that is missing.
+    pub(super) fn absorb(
+        &mut self,
+        plan: &Plan,
+        response: &Response,
+        is_wanted: impl Fn(usize) -> bool,
+    ) -> Option<String> {
+        for (name, value) in response.cookies() {
+            if value.is_empty() {
+                self.cookies.remove(name);
+            } else {
+                self.cookies.insert(name.to_owned(), value.to_owned());
+            }
+        }
+
+        let wanted: Vec<usize> =
+            (0..plan.variables.len()).filter(|it| self.values[*it].is_none() && is_wanted(*it)).collect();
+        let json = if wanted.is_empty() { None } else { response.json() };
+
+        let mut lacks = None;
+        for position in wanted {
+            let variable = &plan.variables[position];
+            let value = variable.locator.find(response, json.as_ref(), &|name| self.spell(name));
+            lacks = lacks.or_else(|| value.is_none().then(|| variable.name.clone()));
+            self.values[position] = value;
+        }
+        lacks
+    }
+
+    /// Whether the visit has all values that the answer to this request gives.
+    pub(super) fn has_values_of(&self, plan: &Plan, index: usize) -> bool {
+        plan.variables
+            .iter()
+            .zip(&self.values)
+            .all(|(variable, value)| variable.request != index || value.is_some())
+    }
+
+    /// Sends the next request of the visit.
+    pub(super) async fn step(&mut self, server: &Server<'_>, plan: &Plan, index: usize) -> Step {
+        let request = self.render(plan, index).expect("a visit ends when it lacks a value");
+
+        match server.send(&request).await {
+            Err(why) => Step::Unanswered(why),
+            Ok(response) => {
+                // An error page may have a number in the same place.
+                let is_error =
+                    response.status >= 400 && response.status != plan.requests[index].entry.response.status;
+                let lacks =
+                    self.absorb(plan, &response, |it| !is_error && plan.variables[it].request == index);
+                Step::Answered { response, lacks }
+            }
+        }
+    }
+}
