@@ -5,6 +5,7 @@ mod blind_spots;
 mod built_in;
 mod checks;
 mod exits;
+mod first_error;
 mod forbidden;
 mod setup;
 
@@ -78,6 +79,7 @@ pub(super) struct Orchestration {
     /// Whose program has done its work, as a migration does.
     finished: BTreeSet<HostIx>,
     last_words: LastWords,
+    first_error: first_error::FirstError,
     restart_backoff: RestartBackoff,
     forbidden: Vec<Forbidden>,
     /// Whether the first assertion of each name was a `sometimes`.
@@ -129,6 +131,7 @@ impl Orchestration {
             gave_up: Vec::new(),
             finished: BTreeSet::new(),
             last_words: LastWords::default(),
+            first_error: first_error::FirstError::default(),
             restart_backoff: RestartBackoff::default(),
             forbidden: Forbidden::all(scenario, &stack),
             assertions: BTreeMap::new(),
@@ -433,6 +436,10 @@ impl Orchestrator<Host> for Orchestration {
         self.patience = check_patience(scenario);
     }
 
+    fn begin_faults(&mut self) {
+        self.first_error.has_faults = true;
+    }
+
     fn note_faults(&mut self, faults: Vec<InjectedFault>) {
         self.faults = faults;
     }
@@ -505,6 +512,7 @@ impl Orchestrator<Host> for Orchestration {
         sim: &mut Sim,
     ) -> Vec<Observation> {
         self.hear_lines(events, &reports, sim);
+        self.note_errors(events);
 
         // If a crash also ends the program or fails a check, that names the failure.
         reports.sort_by_key(|(.., report)| {

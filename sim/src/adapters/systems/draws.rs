@@ -249,6 +249,12 @@ impl<S: Driver> RandomDrills<S> {
             ..Tested::default()
         };
         tested.judge(&self.tuning, record, drill.waivers());
+
+        // A drill that nobody has asked for must not make a campaign incomplete, nor come back as a file of its corpus.
+        if drill.purpose.as_ref().is_some_and(|purpose| purpose.is_optional) {
+            tested.reached = None;
+            tested.basis.skipped.iter_mut().for_each(|skipped| skipped.warning |= skipped.required);
+        }
         tested
     }
 
@@ -426,6 +432,12 @@ impl<S: Driver> Draws for RandomDrills<S> {
         }
 
         Some(recovery(&self.pool.system, drill).complete(&fewer)).filter(|drill| self.can_be_a_file(drill))
+    }
+
+    fn optional_faults(&self, drill: &DrillSpec) -> Option<FaultSet> {
+        let purpose = drill.purpose.as_ref().filter(|purpose| purpose.is_optional)?;
+        let all = self.open(drill.clone()).0.faults();
+        Some(FaultSet(all.0.into_iter().filter(|class| class.verb == purpose.verb).collect()))
     }
 
     fn storage_faults(&self, drill: &DrillSpec, culprit: Option<HostIx>) -> Vec<StorageFaults> {

@@ -1,17 +1,19 @@
-//! The exits that a `restart` policy kept from failing their drills. Each may still be a bug, so each gets an example.
+//! What has failed no campaign, and may still be a bug: an exit that a `restart` policy accepted, or a failure after a fault for which
+//! the file has not asked. Each gets an example.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::report::Report;
 use super::tested::Tested;
 use super::unchecked::KeptDrill;
 use crate::model::ordering::Gather;
 use crate::model::text::say::count;
 
-/// The drills that had one such exit.
+/// The drills that had one such exit or failure.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct SupervisedExit {
+pub(crate) struct ToleratedExample {
     drills: u64,
     /// The first of them that did not fail for another reason, or else the first of all.
     pub(crate) seed: u64,
@@ -20,35 +22,52 @@ pub(crate) struct SupervisedExit {
     pub(crate) kept: Option<KeptDrill>,
 }
 
-impl SupervisedExit {
-    pub(crate) fn describe(&self, exit: &str) -> String {
+impl ToleratedExample {
+    fn describe(&self, what: &str) -> String {
         let s = if self.drills == 1 { "" } else { "s" };
-        format!("supervised exit in {} drill{s}, such as seed {}: {exit}", count(self.drills), self.seed)
+        format!("{what} in {} drill{s}, such as seed {}", count(self.drills), self.seed)
+    }
+}
+
+impl Report {
+    /// Each of them in words, with its example.
+    pub(crate) fn tolerated(&self) -> impl Iterator<Item = (String, &ToleratedExample)> {
+        let exits = self.supervised_exits.0.iter();
+        let exits = exits
+            .map(|(exit, example)| (format!("{}: {exit}", example.describe("supervised exit")), example));
+
+        let failures = self.optional_failures.0.iter().map(|(failure, example)| {
+            let advice = "to fail on that, add `failover = true` to the service; `failover = false` leaves these drills out";
+            (format!("{}, {failure}; {advice}", example.describe("optional failure")), example)
+        });
+        exits.chain(failures)
     }
 }
 
 /// All of them, by their identities.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub(crate) struct SupervisedExits(pub(crate) BTreeMap<String, SupervisedExit>);
+pub(crate) struct Tolerated(pub(crate) BTreeMap<String, ToleratedExample>);
 
-impl SupervisedExits {
+impl Tolerated {
     pub(super) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    pub(super) fn add(&mut self, tested: &Tested) {
+    pub(super) fn add<'a>(&mut self, tested: &Tested, names: impl IntoIterator<Item = &'a String>) {
         let fails = tested.failure.is_some() || tested.basis.known.is_some();
-        let example = SupervisedExit { drills: 1, seed: tested.seed, fails, kept: None };
-        self.merge(Self(tested.supervised_exits.iter().map(|exit| (exit.clone(), example.clone())).gather()));
+        let example = ToleratedExample { drills: 1, seed: tested.seed, fails, kept: None };
+        self.merge(Self(names.into_iter().map(|name| (name.clone(), example.clone())).gather()));
     }
 
     pub(super) fn merge(&mut self, other: Self) {
         for (exit, mut example) in other.0 {
             if let Some(own) = self.0.remove(&exit) {
                 let drills = own.drills + example.drills;
-                example =
-                    SupervisedExit { drills, ..std::cmp::min_by_key(own, example, |it| (it.fails, it.seed)) };
+                example = ToleratedExample {
+                    drills,
+                    ..std::cmp::min_by_key(own, example, |it| (it.fails, it.seed))
+                };
             }
             self.0.insert(exit, example);
         }

@@ -39,6 +39,11 @@ pub trait Draws: Drills + Send + Sync {
     /// A drill without these faults, which a correct system still passes. `None` if no file could say that.
     fn without(&self, drill: &Self::Drill, faults: &FaultSet) -> Option<Self::Drill>;
 
+    /// The faults of a drill that its file has not asked for. A failure that needs them is reported, and fails no campaign.
+    fn optional_faults(&self, _drill: &Self::Drill) -> Option<FaultSet> {
+        None
+    }
+
     /// The faults of a failed drill that `dependency = true` would leave out or soften, the smallest sets first.
     fn storage_faults(&self, _drill: &Self::Drill, _culprit: Option<HostIx>) -> Vec<StorageFaults> {
         Vec::new()
@@ -269,6 +274,17 @@ fn test<D: Draws>(
     stop: &Stop,
 ) -> Result<Tested, Halt> {
     let mut tested = draws.test(seed, drill, for_corpus, stop)?;
+
+    if tested.failure.is_some()
+        && let Some(faults) = draws.optional_faults(drill)
+        && let Some(fewer) = draws.without(drill, &faults)
+    {
+        let again = draws.test(seed, &fewer, false, stop)?;
+        if again.failure.is_none() {
+            return Ok(tested.only_reported(&faults));
+        }
+        tested = Tested { left_out: faults, ..again };
+    }
 
     while tested.failure.is_some() && !tested.suspected.is_empty() {
         let played = draws.without(drill, &tested.left_out).unwrap_or_else(|| drill.clone());

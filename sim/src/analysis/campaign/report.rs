@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::exits::SupervisedExits;
+use super::exits::Tolerated;
 use super::failed::{Failed, include};
 use super::promises::Promises;
 use super::storage::Storage;
@@ -124,8 +124,10 @@ pub struct Report {
     /// The shards that Ctrl-C ended.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) interrupted: Vec<Shard>,
-    #[serde(default, skip_serializing_if = "SupervisedExits::is_empty")]
-    pub(crate) supervised_exits: SupervisedExits,
+    #[serde(default, skip_serializing_if = "Tolerated::is_empty")]
+    pub(crate) supervised_exits: Tolerated,
+    #[serde(default, skip_serializing_if = "Tolerated::is_empty")]
+    pub(crate) optional_failures: Tolerated,
     #[serde(default, skip_serializing_if = "Survival::is_empty")]
     pub(crate) survival: Survival,
     #[doc(hidden)]
@@ -241,7 +243,8 @@ impl Report {
             missed_crash_points: 0,
             changed_files: None,
             interrupted: Vec::new(),
-            supervised_exits: SupervisedExits::default(),
+            supervised_exits: Tolerated::default(),
+            optional_failures: Tolerated::default(),
             survival: Survival::default(),
             promises: Promises::default(),
             unfired: BTreeMap::new(),
@@ -262,12 +265,14 @@ impl Report {
         if tested.failure.is_none() {
             self.unchecked.add(seed, &tested.basis);
         }
-        self.supervised_exits.add(tested);
+        self.supervised_exits.add(tested, &tested.supervised_exits);
+        self.optional_failures.add(tested, &tested.optional_failure);
         self.survival.add(tested);
         self.promises.add(&tested.promises);
 
         let gaps = self.unchecked.0.values().map(|gap| gap.first_seed);
-        let mut examples = gaps.chain(self.supervised_exits.0.values().map(|exit| exit.seed));
+        let tolerated = self.supervised_exits.0.values().chain(self.optional_failures.0.values());
+        let mut examples = gaps.chain(tolerated.map(|example| example.seed));
         if !tested.unfired.is_empty() && examples.any(|example| example == seed) {
             self.unfired.insert(seed, tested.unfired.clone());
         }
@@ -383,6 +388,7 @@ impl Report {
         self.unchecked.merge(other.unchecked);
         self.storage.merge(&other.storage);
         self.supervised_exits.merge(other.supervised_exits);
+        self.optional_failures.merge(other.optional_failures);
         self.survival.merge(other.survival);
         self.promises.merge(other.promises);
         self.changed_files = ChangedFiles::union(self.changed_files.take(), other.changed_files);

@@ -16,7 +16,7 @@ use crate::analysis::steer::Reached;
 use crate::model::outcome::Failure;
 use crate::model::record::basis::{Basis, count, merge};
 use crate::model::record::{ExpectationState, NominalCost, Record};
-use crate::model::scenario::{FaultSet, FuzzOptions};
+use crate::model::scenario::{FaultSet, FuzzOptions, KnownFailure};
 use crate::model::verdict::Waivers;
 
 /// The result of one seed.
@@ -57,6 +57,8 @@ pub struct Tested {
     pub(crate) cost: NominalCost,
     /// The identities of the exits that only a `restart` policy accepted.
     pub(crate) supervised_exits: BTreeSet<String>,
+    /// Its failure in words, if that needs a fault for which the file has not asked.
+    pub(crate) optional_failure: Option<String>,
     /// The steps that never fired.
     pub(crate) unfired: Vec<usize>,
     /// The host whose own behaviour broke the rule.
@@ -159,6 +161,13 @@ impl Coverage {
 impl Tested {
     pub(super) fn unjudged(seed: u64, fate: Fate) -> Self {
         Self { seed, fate, ..Self::default() }
+    }
+
+    /// Turns its failure into one that a campaign counts like a known one, and reports with an example.
+    pub(super) fn only_reported(mut self, faults: &FaultSet) -> Self {
+        self.basis.known = Some(format!("optional: {}", KnownFailure::text_for(&self.identity, faults)));
+        self.optional_failure = Some(format!("after {faults}: {}", self.identity));
+        Self { failure: None, void: None, ..self }
     }
 
     /// Judges it as one drill of a campaign: `known` in `[fuzz]` may name its failure, and rules may excuse the checks that it missed.

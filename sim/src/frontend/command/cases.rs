@@ -94,9 +94,9 @@ impl<'a> CampaignResult<'a> {
         let mut seeds = self.seeds();
         seeds.findings.extend(self.report.basis.warnings(self.report.totals.seeds).map(Finding::warning));
         seeds.findings.extend(self.report.caveats().into_iter().map(Finding::warning));
-        for (exit, example) in &self.report.supervised_exits.0 {
+        for (text, example) in self.report.tolerated() {
             let reproduce = self.command_of_example(example.kept.as_ref(), example.seed);
-            seeds.findings.push(Finding { reproduce, ..Finding::warning(example.describe(exit)) });
+            seeds.findings.push(Finding { reproduce, ..Finding::warning(text) });
         }
         cases.push(seeds);
         Results {

@@ -245,6 +245,9 @@ pub(crate) struct FuzzArgs {
     /// Real time for shrinking all findings; 0s only removes steps that never fired [default: the budget, else a fixed amount of simulated work]
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub(crate) shrink_for: Option<Duration>,
+    /// Add the failures of this campaign to `known` in FILE, so that later campaigns fail only on new ones
+    #[arg(long, requires = "file", conflicts_with_all = ["fail_fast", "crash_points"])]
+    pub(crate) accept: bool,
     /// Also write an HTML report of failures and coverage
     #[arg(long, value_name = "FILE")]
     pub(crate) report: Option<PathBuf>,
@@ -425,7 +428,10 @@ pub(crate) struct ReplayArgs {
 Examples:
   firedrill init                                      in the current folder
   firedrill init my-drills                            in a folder, created if necessary
-  firedrill init --program ./kv                       a drill of a server, in any language
+  firedrill init --program ./app --database postgresql --visit shop.har
+                                                      a web service, and a recorded visit to it
+  firedrill init --compose compose.yaml --jobs        the services of a Compose file, and jobs for them
+  firedrill init --program ./kv                       three copies of a server, in any language
   firedrill init --driver register                    a stack, and a driver for its client library
   firedrill init --system                             drills of a state machine, in its Rust package
   firedrill init --turmoil simulation                 a workflow for the tests in tests/simulation.rs
@@ -444,6 +450,19 @@ pub(crate) struct InitArgs {
     /// Write a drill of the services of this Compose file, or of the saved output of `docker compose config --format json`
     #[arg(long, value_name = "FILE", conflicts_with_all = ["system", "program", "driver", "turmoil"])]
     pub(crate) compose: Option<String>,
+    /// For a web service: repeat the visit in this HAR file [default: write a script for one]
+    #[arg(long, value_name = "HAR", conflicts_with_all = ["system", "driver", "turmoil"])]
+    #[expect(clippy::option_option, reason = "clap's type for a flag whose value is optional")]
+    pub(crate) visit: Option<Option<String>>,
+    /// For a web service: submit jobs, and check that they are done
+    #[arg(long, conflicts_with_all = ["system", "driver", "turmoil", "visit"])]
+    pub(crate) jobs: bool,
+    /// For a web service: its database or broker
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["system", "driver", "turmoil", "compose"], value_parser = super::init::web::database_names())]
+    pub(crate) database: Option<String>,
+    /// For a web service: its port [default: the one in its command or its Compose file, else 8000]
+    #[arg(long, conflicts_with_all = ["system", "driver", "turmoil"], value_parser = clap::value_parser!(u16).range(1..))]
+    pub(crate) port: Option<u16>,
     /// Write a test target that drills a state machine of your own, not the cluster that comes with firedrill
     #[arg(long)]
     pub(crate) system: bool,

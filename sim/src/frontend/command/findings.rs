@@ -290,14 +290,21 @@ impl<'a> Findings<'a> {
         }
     }
 
-    /// Keeps one drill for each distinct exit that a `restart` policy accepted.
-    pub(super) fn keep_exits(&mut self, report: &mut Report) {
+    /// Keeps one drill for each distinct exit that a `restart` policy accepted, and for each optional failure.
+    pub(super) fn keep_tolerated(&mut self, report: &mut Report) {
         let mut exits = std::mem::take(&mut report.supervised_exits);
         for (exit, example) in &mut exits.0 {
             example.kept =
                 Some(self.keep_example(report, "exit", example.seed, &format!("Supervised exit: {exit}")));
         }
         report.supervised_exits = exits;
+
+        let mut failures = std::mem::take(&mut report.optional_failures);
+        for (failure, example) in &mut failures.0 {
+            let comment = format!("Optional failure {failure}");
+            example.kept = Some(self.keep_example(report, "optional", example.seed, &comment));
+        }
+        report.optional_failures = failures;
     }
 
     /// Keeps one drill for each failing cell of the table. Two bugs often fail the same check, and only the commoner one is shrunk.

@@ -121,25 +121,25 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
             show_hung(&*generator, &report, context.err)?;
         }
 
-        let budget = match args.shrink_for.or(options.budget) {
+        let budget = match args.shrink_for.or(args.accept.then_some(Duration::ZERO)).or(options.budget) {
             Some(time) => Allowance::of_real_time(time),
             None if super::called::is_test() => Allowance::of_work(TEST_SHRINKS_FOR),
             None => Allowance::Unlimited,
         };
-        let progress: &mut dyn Write = if options.quiet { &mut io::sink() } else { context.err };
         for KnownFailure { text, .. } in &generator.options().known {
             if !report.basis.known.contains_key(text) {
                 writeln!(
-                    progress,
+                    context.err,
                     "note: no drill ended in the known failure `{text}`; remove it if it is fixed"
                 )?;
             }
         }
 
+        let progress: &mut dyn Write = if options.quiet { &mut io::sink() } else { context.err };
         findings.analyse(&mut report, &budget, progress)?;
         report.changed_files = ChangedFiles::since(checked_at, files.into_iter());
         findings.keep_unchecked(&mut report);
-        findings.keep_exits(&mut report);
+        findings.keep_tolerated(&mut report);
         findings.keep_failing_cells(&mut report);
         Ok((report, demand, findings.close(context.err)?))
     });
@@ -165,11 +165,17 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
         }
     }
 
-    match generator.save(report.totals.seeds, &hurry) {
-        Ok(()) => Ok(result.exit()),
-        Err(why) => {
-            Ok(write!(context.err, "{}", text::error(why)).map(|()| result.exit().max(Exit::Invalid))?)
+    let mut exit = result.exit();
+    if let Some(file) = like.as_ref().filter(|_| args.accept) {
+        let is_accepted = super::accept::accept(file, &*generator, &report, &context.stop, context.err)?;
+        if is_accepted && !report.failures.is_empty() {
+            exit = Exit::Pass;
         }
+    }
+
+    match generator.save(report.totals.seeds, &hurry) {
+        Ok(()) => Ok(exit),
+        Err(why) => Ok(write!(context.err, "{}", text::error(why)).map(|()| exit.max(Exit::Invalid))?),
     }
 }
 

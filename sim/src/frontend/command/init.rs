@@ -8,6 +8,7 @@ mod compose_roles;
 mod driver;
 mod package;
 mod source;
+pub(super) mod web;
 mod workflow;
 
 use std::fs::{self, OpenOptions};
@@ -68,7 +69,8 @@ fn of_a_program(command: &str) -> Starter {
             ("list programs", "the other keys, verbs, facts and events"),
         ],
         program: None,
-        advice: "The workflow has a place for the step that builds your program.",
+        advice: "For a web service, add --visit or --jobs, and --database. Those drills check data without a client of yours.\n\
+                 The workflow has a place for the step that builds your program.",
     }
 }
 
@@ -98,8 +100,12 @@ enum Became {
 /// Writes the files and prints what to do next.
 pub(super) fn init(context: &mut Context<'_>, args: &InitArgs) -> Result<Exit, Halt> {
     let plan = args.compose.as_deref().map(compose::Plan::new).transpose()?;
+    if let Some(Some(file)) = &args.visit {
+        super::files::exists(&args.folder.as_deref().unwrap_or(Path::new("")).join(file))?;
+    }
+
     let (starter, subject) = match &plan {
-        Some(plan) => (plan.starter(), Subject::Programs(compose::DRILL)),
+        Some(plan) => (plan.starter(args)?, Subject::Programs(compose::DRILL)),
         None => choose(context, args),
     };
     let Starter { mut templates, next, program, advice } = starter;
@@ -171,6 +177,8 @@ fn choose<'a>(context: &Context<'_>, args: &'a InitArgs) -> (Starter, Subject<'a
         (of_turmoil_tests(), Subject::Turmoil(target))
     } else if let Some(workload) = &args.driver {
         with_first_drill(driver::starter(workload, args.program.as_deref()), Subject::Programs)
+    } else if let Some(workload) = web::Workload::of(args) {
+        with_first_drill(web::starter(args, workload), Subject::Programs)
     } else if let Some(command) = &args.program {
         with_first_drill(of_a_program(command), Subject::Programs)
     } else if let Some(starter) = context.default_backend().starter().filter(|_| !args.system) {

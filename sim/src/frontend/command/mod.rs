@@ -20,6 +20,7 @@
 //! }
 //! ```
 
+mod accept;
 mod bar;
 mod called;
 mod cases;

@@ -46,6 +46,9 @@ pub struct BrokenRule {
     pub detail: Detail,
     /// The function in which a process crashed, if a crash caused the failure.
     pub site: Option<String>,
+    /// For a check: the first new error of a service, without what differs from run to run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub first_error: Option<String>,
     /// The real message, if masking has changed it. Only the verdict reads this.
     #[serde(skip)]
     pub unmasked: Option<String>,
@@ -122,6 +125,7 @@ impl BrokenRule {
             message: self.unmasked.as_deref().unwrap_or(self.message()),
             masked: self.unmasked.is_some().then(|| self.message()),
             site: self.site.as_deref().unwrap_or_default(),
+            first_error: self.first_error.as_deref(),
             has_ended_run: true,
             is_name: self.is_named_by_user(),
             liveness: self.liveness,

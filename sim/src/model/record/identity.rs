@@ -29,7 +29,12 @@ impl Record {
             Some(broken) => words(&broken.fact, hosts),
             None => self.unmet().next().map(|missed| words(&missed.text, hosts)).unwrap_or_default(),
         };
-        Some(if message.is_empty() { identity } else { format!("{identity}: {message}") })
+        if !message.is_empty() {
+            identity = format!("{identity}: {message}");
+        }
+
+        let first_error = self.named_rule().and_then(|broken| broken.first_error.clone());
+        Some(first_error.map(|error| verdict::add_first_error(&identity, &error)).unwrap_or(identity))
     }
 }
 

@@ -87,6 +87,8 @@ pub(crate) struct Purpose {
     pub(crate) situation: &'static str,
     /// The situation has come about if a step with this verb had an effect.
     pub(crate) verb: &'static str,
+    /// Whether the file has not asked for the situation, so that its failure is only reported.
+    pub(crate) is_optional: bool,
     /// Whether hosts stay down on purpose.
     pub(crate) loses_members: bool,
     /// Whether the fault lasts for many minutes.

@@ -54,6 +54,8 @@ pub struct Breach<'a> {
     pub masked: Option<&'a str>,
     /// The function in which a process crashed, or nothing.
     pub site: &'a str,
+    /// For a check: the words of the first new error of a service, if there was one.
+    pub first_error: Option<&'a str>,
     /// Whether the run could not go on. Turning the invariant off does not make up for the rest of the run.
     pub has_ended_run: bool,
     /// Whether the message is such a name, in which every character counts.

@@ -1,14 +1,36 @@
-//! The patterns of `fails` and `known`: `RULE on KIND in FUNCTION: a part of the message`.
+//! The patterns of `fails` and `known`: `RULE on KIND in FUNCTION: a part of the message [first error: WORDS]`.
 
 use super::evidence::Breach;
 
 /// Stands for words that differ from run to run.
 pub(crate) const WILDCARD: &str = "_";
 
+/// Begins the part of a pattern that names the first new error of a service.
+const FIRST_ERROR: &str = " [first error: ";
+/// In that place, it matches only failures without such an error.
+const NO_ERROR: &str = "none";
+
 const DATES: &str = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec Mon Tue Wed Thu Fri Sat Sun";
+
+/// A pattern without its first error, and that error.
+fn split_first_error(pattern: &str) -> (&str, Option<&str>) {
+    let parts = pattern.strip_suffix(']').and_then(|pattern| pattern.rsplit_once(FIRST_ERROR));
+    parts.map_or((pattern, None), |(rest, error)| (rest, Some(error)))
+}
+
+pub(crate) fn add_first_error(identity: &str, error: &str) -> String {
+    format!("{identity}{FIRST_ERROR}{error}]")
+}
+
+/// The pattern that matches an identity, and no failure of the same check with another first error.
+pub(crate) fn with_first_error(identity: &str) -> String {
+    let (rest, error) = split_first_error(identity);
+    add_first_error(rest, error.unwrap_or(NO_ERROR))
+}
 
 /// The rule, the kind of node and the message of a pattern or an identity.
 pub(crate) fn parts(pattern: &str) -> (&str, &str, &str) {
+    let (pattern, _) = split_first_error(pattern);
     let (head, message) = pattern.split_once(':').unwrap_or((pattern, ""));
     let head = head.split_once(" in ").map_or(head, |(before, _)| before);
     let (rule, kind) = head.split_once(" on ").unwrap_or((head, ""));
@@ -45,6 +67,11 @@ pub(super) fn matches(pattern: &str, breach: &Breach<'_>, hosts: &[&str]) -> boo
     }
 
     if site(pattern).is_some_and(|site| site != breach.site) {
+        return false;
+    }
+
+    let has_error = |error: &str| breach.first_error.map_or(error == NO_ERROR, |own| own.contains(error));
+    if !split_first_error(pattern).1.is_none_or(has_error) {
         return false;
     }
 

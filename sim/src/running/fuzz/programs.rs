@@ -64,7 +64,8 @@ pub(super) fn add_steps(
     let mut aim =
         Aim::new(&draw, drill, drill.stack.as_ref(), (survey.unwrap_or(&nothing_seen), tuning), calm);
     let Some(pair) = in_turn else {
-        let episodes = mixed(&mut aim, &pairs, survey.is_some());
+        let asked_for: Vec<Pair> = pairs.into_iter().filter(|pair| !pair.is_optional).collect();
+        let episodes = mixed(&mut aim, &asked_for, survey.is_some());
         drill.steps = aimed::merge(std::mem::take(&mut drill.steps), episodes);
         return;
     };
@@ -113,7 +114,8 @@ impl SeedOrder {
 
         let pair = &self.pairs[turn.pair];
         let age = aged_turn(pair, &self.survey, turn.number).map_or(Duration::ZERO, |aged| aged.moment.at);
-        Priority { setup, rank: pair.situation.rank(), age }
+        let rank = if pair.is_optional { u32::MAX } else { pair.situation.rank() };
+        Priority { setup, rank, age }
     }
 }
 

@@ -27,6 +27,8 @@ pub(crate) struct Pair {
     /// The replicas that may get the fault.
     pub(super) hosts: Vec<HostIx>,
     pub(super) is_of_dependency: bool,
+    /// See [`Purpose::is_optional`].
+    pub(super) is_optional: bool,
     /// The hosts that have to lose power together with the service, for a shared volume to lose anything.
     pub(super) volume_sharers: Vec<HostIx>,
     /// One of those that the file does not allow to lose power. `volume_sharers` is empty then.
@@ -50,6 +52,7 @@ impl Pair {
             service: self.service.clone(),
             situation: self.situation(),
             verb: self.verb.name,
+            is_optional: self.is_optional,
             loses_members: self.situation.course.loses_members(),
             is_silence: self.situation.course == Course::Silence,
             adds_power_loss: self.situation.course.adds_power_loss(),
@@ -197,10 +200,12 @@ impl<'a> Rota<'a> {
         let verb = allowed.or_else(|| verbs.next())?;
         let hosts = self.targets(situation, verb, group);
 
-        let is_admitted =
-            |host: &HostIx| self.like.stack.as_ref().is_none_or(|stack| stack.admits(verb.name, *host));
+        let is_optional = self.is_optional(verb, group);
+        let is_admitted = |host: &HostIx| {
+            is_optional || self.like.stack.as_ref().is_none_or(|stack| stack.admits(verb.name, *host))
+        };
         let obstacle = match group.service {
-            Some(service) if Service::is_opt_in(verb.name) && !service.fails_over => {
+            Some(service) if Service::is_opt_in(verb.name) && !service.fails_over && !is_optional => {
                 Some("add `failover = true` to the service")
             }
             Some(service) if verb.name == "read_only" && !service.has_read_only_mode() => {
@@ -255,6 +260,7 @@ impl<'a> Rota<'a> {
             verb,
             hosts,
             is_of_dependency,
+            is_optional,
             volume_sharers,
             spared_sharer: spared
                 .filter(|_| !self.is_disposable(group))
@@ -333,12 +339,23 @@ impl<'a> Rota<'a> {
         HostSettings::of_all(self.like).nth(group.hosts[0].0).is_some_and(|settings| settings.is_disposable)
     }
 
+    /// Whether a fault is tried without the file's consent. A user who has chosen faults gets only those.
+    fn is_optional(self, verb: &Verb, group: &Group<'_>) -> bool {
+        let Some((stack, service)) = self.like.stack.as_ref().zip(group.service) else { return false };
+        let is_possible = verb.name == "failover" || verb.name == "read_only" && service.has_read_only_mode();
+
+        is_possible
+            && service.tries_failover
+            && !self.tuning.names_faults()
+            && stack.admits("kill", group.hosts[0])
+    }
+
     fn targets(self, situation: &Situation, verb: &Verb, group: &Group<'_>) -> Vec<HostIx> {
         let mut hosts = group.hosts.clone();
         hosts.retain(|host| self.tuning.admits(verb.name, *host));
 
         if let Some(stack) = &self.like.stack {
-            hosts.retain(|host| stack.admits(verb.name, *host));
+            hosts.retain(|host| stack.admits(verb.name, *host) || self.is_optional(verb, group));
             if situation.course.loses_members() {
                 hosts.retain(|host| stack.checks.iter().all(|check| stack.runs_without(check, &[*host])));
             }

@@ -68,6 +68,7 @@ impl TestRota<'_> {
                     service: (*service).to_owned(),
                     situation,
                     verb,
+                    is_optional: false,
                     hosts,
                     is_of_dependency: false,
                     volume_sharers: Vec::new(),

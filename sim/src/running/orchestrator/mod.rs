@@ -121,6 +121,9 @@ pub trait Orchestrator<M: Machine> {
     /// A phase begins.
     fn enter(&mut self, phase: Phase, sim: &mut Sim<M>);
 
+    /// A step injects a fault. What programs print from now on may be caused by it.
+    fn begin_faults(&mut self);
+
     /// Hands over the faults of the drill, for the checks that follow.
     fn note_faults(&mut self, faults: Vec<InjectedFault>);
 

@@ -156,7 +156,7 @@ impl Orchestration {
                 );
                 return self.observations.push(Observation::Unreachable(CHECK.name, why));
             }
-            self.observations.push(Observation::Broken(violation));
+            self.observations.push(Observation::Broken(self.with_first_error(violation)));
         }
 
         self.observations.push(Observation::Checked(CHECK.name));
@@ -208,10 +208,10 @@ impl Orchestration {
 
         if !is_last && !ending.is_success() {
             return self.observations.push(Observation::FailedCheck {
-                violation: BrokenRule {
+                violation: self.with_first_error(BrokenRule {
                     detail: ending.detail(),
                     ..self.violation_of(CHECK, &name, host, &failure)
-                },
+                }),
                 name,
                 has_answered: !ending.has_not_started(),
                 strike: ending.strike,

@@ -11,7 +11,7 @@ use firedrill_world::{Duration, Instant};
 
 use super::learn::{Lesson, Mismatch, OLDEST_SAMPLE, play};
 use super::model::{Difference, State, View};
-use super::reading::STATUS;
+use super::reading::{STATUS, TAG};
 use super::session::{Server, Session};
 use crate::workloads::io::{CheckOrder, Judgement};
 
@@ -209,8 +209,10 @@ impl<'a> Audit<'a> {
             !is_off_page && !self.drifted.contains(&fact) && !suspect.expired.contains(&fact)
         });
 
-        // The fields that the visit has written say most.
-        differences.sort_by_key(|it| !self.is_written(it));
+        // The fields that the visit has written say most, and of those its own names.
+        let has_name =
+            |it: &Difference| it.expected.values.iter().chain(&it.seen).any(|value| value.contains(TAG));
+        differences.sort_by_key(|it| (!self.is_written(it), !has_name(it)));
         differences
     }
 
@@ -344,7 +346,14 @@ impl<'a> Audit<'a> {
             let history = write.map(|write| format!("; {}", self.history(visit, write))).unwrap_or_default();
 
             if write.is_some() || visit.unknown.is_none() {
-                let fact = format!("finds a lost write: {}{history}", self.describe(difference, session));
+                // The deletion would have removed only one of the two.
+                let is_undeleted = difference.expected.values.is_empty();
+                let what = if is_undeleted {
+                    "a lost deletion, or an object that was created twice"
+                } else {
+                    "a lost write"
+                };
+                let fact = format!("finds {what}: {}{history}", self.describe(difference, session));
                 return (BuiltInCheck::WritesLast, fact);
             }
         }

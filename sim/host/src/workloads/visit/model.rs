@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use firedrill::say::shortened;
 
 use super::plan::Plan;
-use super::reading::{Reading, STATUS};
+use super::reading::{Reading, STATUS, TAG};
 use super::session::Session;
 use super::words::looks_like_time;
 use crate::workloads::http::Response;
@@ -308,6 +308,6 @@ impl Difference {
         } else {
             format!("has {} instead of {} in {path}", quoted(seen), quoted(expected))
         };
-        text.replace("{visit}", tag)
+        text.replace(TAG, tag)
     }
 }

@@ -21,7 +21,7 @@ const TITLE: &str = "(title)";
 const TEXT: &str = "(text)";
 
 /// Stands for the tag of the visit.
-const TAG: &str = "{visit}";
+pub(super) const TAG: &str = "{visit}";
 /// A shorter id may equal another value by chance.
 const ID_BYTES_MIN: usize = 6;
 /// The body of a short answer that is neither JSON nor a page is one fact.

@@ -7,7 +7,7 @@ use firedrill::scenario::stack::BuiltInCheck;
 
 use super::learn::Lesson;
 use super::model::{Detail, Read};
-use super::reading::STATUS;
+use super::reading::{STATUS, TAG};
 use super::recording::Recording;
 use crate::workloads::io::{Io, Notice};
 
@@ -17,11 +17,7 @@ const QUOTED_MAX: usize = 30;
 fn fields<'p>(paths: impl Iterator<Item = &'p String>) -> Vec<String> {
     let field = |path: &String| {
         let last = path.rsplit('.').next().unwrap_or(path);
-        last.split('[')
-            .find(|name| !name.is_empty())
-            .unwrap_or(last)
-            .trim_end_matches(']')
-            .replace("{visit}", "")
+        last.split('[').find(|name| !name.is_empty()).unwrap_or(last).trim_end_matches(']').replace(TAG, "")
     };
     BTreeSet::from_iter(paths.map(field)).into_iter().collect()
 }

@@ -7,7 +7,9 @@ use std::rc::Rc;
 
 use super::super::shell::quoted;
 use super::compose_roles::{Role, guess};
+use super::web::Workload;
 use crate::adapters::interface::{Starter, Template};
+use crate::frontend::command::cli::InitArgs;
 use crate::model::exit::Exit;
 use crate::model::file::bare;
 use crate::model::scenario::compose::{Choices, Obstacle, Project, Translation, translate};
@@ -36,7 +38,30 @@ impl Plan {
         self.roles.iter().filter(|(_, role)| wanted.contains(role)).map(|(name, _)| name.as_str()).collect()
     }
 
-    pub(super) fn starter(&self) -> Starter {
+    /// The service under test that most likely takes the requests of users, and its port.
+    fn entrance(&self, port: Option<u16>) -> Result<(&str, u16), String> {
+        let ports = |name: &str| {
+            let exposed = self.translation.services.get(name).and_then(|keys| keys.get("expose")?.as_array());
+            exposed
+                .into_iter()
+                .flatten()
+                .filter_map(|port| u16::try_from(port.as_u64()?).ok())
+                .collect::<Vec<_>>()
+        };
+        let tested = self.named(&[Role::UnderTest]);
+
+        let with_port = tested.iter().find_map(|name| {
+            Some((*name, ports(name).into_iter().find(|own| port.is_none_or(|port| port == *own))?))
+        });
+        with_port.or(tested.first().copied().zip(port)).ok_or_else(|| {
+            format!("no service under test in {} has `ports` or `expose`; name the port of your web service with --port", self.file)
+        })
+    }
+
+    pub(super) fn starter(&self, args: &InitArgs) -> Result<Starter, String> {
+        let workload = Workload::of(args);
+        let entrance = workload.map(|_| self.entrance(args.port)).transpose()?;
+
         let mut marks = String::new();
         for (name, role) in &self.roles {
             let keys = match role {
@@ -57,11 +82,27 @@ impl Plan {
             file = toml::Value::from(self.file.as_str()),
             tools = toml::Value::from(self.named(&[Role::Tool])),
             marks = marks,
-            client = if self.roles.contains_key("tester") { "drill-tester" } else { "tester" },
+            workload = match workload.zip(entrance) {
+                Some((workload, (service, port))) => workload.sections(service, port),
+                None => format!(
+                    include_str!("compose-client.txt"),
+                    client = if self.roles.contains_key("tester") { "drill-tester" } else { "tester" },
+                ),
+            },
             victim = toml::Value::from(victims.first().copied().unwrap_or("any")),
         );
 
-        Starter {
+        if let Some((workload, (service, port))) = workload.zip(entrance) {
+            let mut templates =
+                vec![Template::new(DRILL, "a drill of your services, with its workload", text)];
+            templates.extend(workload.script(service, port));
+
+            let advice =
+                "Run `docker compose build` and `docker compose pull` first: firedrill only reads images.";
+            return Ok(Starter { templates, next: workload.next(), program: None, advice });
+        }
+
+        Ok(Starter {
             templates: vec![Template::new(
                 DRILL,
                 "a drill of your services, with a client and a check to fill in",
@@ -73,8 +114,9 @@ impl Plan {
             ],
             program: None,
             advice: "Run `docker compose build` and `docker compose pull` first: firedrill only reads images.\n\
-                     No data is checked until you fill in the client and the check. Until then, drills find only crashes and services that stay down.",
-        }
+                     No data is checked until you fill in the client and the check. Until then, drills find only crashes and services that stay down.\n\
+                     For a web service, --visit or --jobs writes a drill that needs neither.",
+        })
     }
 
     /// The steps of the workflow that provide the variable files and the images.

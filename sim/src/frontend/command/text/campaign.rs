@@ -111,8 +111,8 @@ impl Display for Page<'_> {
         if report.failures.is_empty() && report.gaps().next().is_some() {
             writeln!(f, "\n  {}", hanging(HOW_TO_WAIVE, 2, cells))?;
         }
-        for (exit, example) in &report.supervised_exits.0 {
-            writeln!(f, "\n  {} {}", paint(FAINT, "!"), hanging(&example.describe(exit), 4, cells))?;
+        for (text, example) in report.tolerated() {
+            writeln!(f, "\n  {} {}", paint(FAINT, "!"), hanging(&text, 4, cells))?;
             result
                 .command_of_example(example.kept.as_ref(), example.seed)
                 .iter()

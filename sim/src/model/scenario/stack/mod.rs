@@ -109,6 +109,8 @@ pub struct Service {
     pub is_dependency: bool,
     /// Whether random drills may move it to a new address, and make it read-only.
     pub fails_over: bool,
+    /// Whether a campaign tries those two faults although the file has not asked for them, and only reports what fails.
+    pub(crate) tries_failover: bool,
     /// How many of its replicas may stay down.
     pub(crate) may_lose: usize,
     /// Whether it comes from `use`.

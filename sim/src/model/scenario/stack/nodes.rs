@@ -46,6 +46,7 @@ impl Stack {
             start_within: START_WITHIN,
             is_dependency: false,
             fails_over: false,
+            tries_failover: false,
             may_lose: 0,
             is_ready_made: false,
             is_shorthand: true,

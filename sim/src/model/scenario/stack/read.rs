@@ -104,6 +104,12 @@ fn named<'t>(top: &Fields<'t>, key: &str, problems: &mut Problems) -> Vec<(&'t E
     all
 }
 
+/// The defaults of a ready-made service have the position of its `use`.
+fn runs_ready_made_program(service: &Table) -> bool {
+    let [ready_made, program] = ["use", "program"].map(|key| service.get(key).map(|entry| entry.node.span));
+    ready_made.is_some() && ready_made == program
+}
+
 /// The one of two keys that a table has.
 pub(super) fn either<'t>(
     fields: &Fields<'t>,
@@ -213,6 +219,9 @@ impl Stack {
             is_dependency: is_service && fields.bool("dependency", problems) == Some(true),
             is_shorthand: false,
             fails_over: is_service && fields.bool("failover", problems) == Some(true),
+            tries_failover: is_service
+                && runs_ready_made_program(table)
+                && fields.entry("failover").is_none(),
             may_lose: is_service.then(|| fields.size("may_lose", problems)).flatten().unwrap_or_default(),
             table: Table { span, ..table.clone() },
         });
@@ -223,12 +232,9 @@ impl Stack {
     fn check_failover(&self, problems: &mut Problems) {
         let Some(service @ Service { name, table, hosts, .. }) = self.services.last() else { return };
 
-        // The defaults of a ready-made service have the position of its `use`.
-        let [ready_made, program] = ["use", "program"].map(|key| table.get(key).map(|entry| entry.node.span));
         if let Some(entry) = table.get("may_lose")
             && service.may_lose > 0
-            && ready_made.is_some()
-            && ready_made == program
+            && runs_ready_made_program(table)
         {
             problems
                 .add(

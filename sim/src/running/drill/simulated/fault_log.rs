@@ -45,6 +45,7 @@ impl<S: System> Simulated<'_, S> {
         if self.settings.stack.checks.is_empty() {
             return;
         }
+        self.orchestrator.iter_mut().for_each(|orchestrator| orchestrator.begin_faults());
 
         // A restart is a repair for a host that is down, and cuts the power of any other.
         let is_restart = action.is("restart");
