@@ -76,7 +76,7 @@ fn who_has_a_server_is_led_to_its_drills() {
     for (arguments, words) in [
         (&[][..], ["firedrill init --program", "firedrill help servers", "firedrill list programs"]),
         (&["fuzz", "--help"], ["[FILE]", "firedrill fuzz drill.toml", "--budget 10min"]),
-        (&["help", "servers"], ["write = ", "firedrill run first-drill.toml", "guides/servers.md"]),
+        (&["help", "servers"], ["write = ", "firedrill run stack.toml", "guides/servers.md"]),
     ] {
         let output = firedrill(arguments);
         ended(&output, 0);

@@ -161,6 +161,23 @@ fn init_does_not_take_mounted_code_for_a_dependency_and_its_drill_says_that_it_c
 }
 
 #[test]
+fn init_aims_a_visit_at_the_application_of_a_compose_file() {
+    let services = json!({
+        "db": { "image": "postgres:17", "ports": [{ "target": 5432 }] },
+        "shop": { "build": { "context": "." }, "ports": [{ "target": 3000, "published": "80" }] },
+    });
+    let stack = stack(&services, "");
+    let (code, out, err) = stack.call("init --compose compose.json --visit --force");
+    assert_eq!(code, 0, "{out}{err}");
+
+    let drill = stack.read("stack.toml");
+    for part in ["[visit]", "service = \"shop\"", "require_judged = true"] {
+        assert!(drill.contains(part), "{part} is not in {drill}");
+    }
+    assert!(stack.read("visit.sh").contains("url=http://shop:3000"));
+}
+
+#[test]
 fn common_mistakes_get_advice() {
     if !has_busybox() {
         return;

@@ -2,9 +2,11 @@
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 #![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
+mod accept;
 mod aiming;
 mod assertions;
 mod blame;
+mod built_in;
 mod campaigns;
 mod causes;
 mod checks;

@@ -86,7 +86,7 @@ def shows_bug(firedrill: str, bug: dict[str, Any], finding: Path) -> bool:
 
 def is_gone_on_fix(firedrill: str, bug: dict[str, Any], finding: Path) -> bool:
     """Plays a copy of the finding, with all its seeds, on the stack of the fixed release."""
-    stack = f"stack = {json.dumps(str(HERE / bug['name'] / 'fixed.toml'))}"
+    stack = f"stack = {json.dumps(str(HERE / bug['name'] / bug['fixed_file']))}"
     text, count = re.subn(r"(?m)^stack = .*$", lambda _: stack, finding.read_text())
     if count == 0:
         # The finding of a file with [nodes] has a copy of its settings. Only the shared boot belongs to the drill.
@@ -123,7 +123,7 @@ def hunt(options: argparse.Namespace, bug: dict[str, Any], way: str, start: int)
         return Hunt(**json.loads((folder / "hunt.json").read_text()))
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
-    stack = HERE / bug["name"] / ("fixed.toml" if way == "fixed" else "bug.toml")
+    stack = HERE / bug["name"] / bug["fixed_file" if way == "fixed" else "file"]
     limit = FIXED_SECONDS if way == "fixed" else options.minutes * 60
     seed, result = options.first_seed + start * SEEDS_A_START, Hunt()
     while result.seconds < limit and not result.finding:
@@ -193,6 +193,7 @@ def main() -> None:
     parser.add_argument("names", nargs="*", help="bugs of the list; all without one")
     parser.add_argument("--libraries", action="store_true", help="the list is libraries.toml, not bugs.toml")
     parser.add_argument("--held-out", action="store_true", help="the list is held-out.toml, which also has libraries")
+    parser.add_argument("--built-in", action="store_true", help="use built-in.toml, which has no client or check")
     parser.add_argument("--ways", help=f"some of {','.join(WAYS)}; by default aimed, and for servers plain and fixed")
     parser.add_argument("--minutes", type=float, default=10, help="of CPU, after which a bug counts as missed")
     parser.add_argument("--starts", type=int, default=STARTS, help="of a hunt that takes less than two minutes")
@@ -208,7 +209,11 @@ def main() -> None:
         parser.error(f"there is no way called {unknown.pop()}")
 
     listing = HERE / ("held-out.toml" if options.held_out else "libraries.toml" if options.libraries else "bugs.toml")
-    bugs = [bug | {"is_library": options.libraries} for bug in tomllib.loads(listing.read_text())["bug"]]
+    files = {"file": "built-in.toml", "fixed_file": "built-in-fixed.toml"}
+    if not options.built_in:
+        files = {"file": "bug.toml", "fixed_file": "fixed.toml"}
+    bugs = [bug | files | {"is_library": options.libraries} for bug in tomllib.loads(listing.read_text())["bug"]]
+    bugs = [bug for bug in bugs if (HERE / bug["name"] / bug["file"]).exists()]
     if unknown := set(options.names) - {bug["name"] for bug in bugs}:
         parser.error(f"{listing.name} has no bug called {unknown.pop()}")
     bugs = [bug for bug in bugs if not options.names or bug["name"] in options.names]

@@ -208,11 +208,12 @@ impl Orchestration {
         let name = &self.names[host.0];
         match report {
             NodeReport::Booted if self.phase == Phase::Setup => {}
-            // Its client would have to learn again, and has forgotten what was acknowledged.
-            NodeReport::Booted if self.stack.built_in_on(host).is_some() => {
-                _ = self.built_in.rebooted.insert(host)
-            }
             NodeReport::Booted => {
+                // Its client would have to learn again, and has forgotten what was acknowledged.
+                if self.stack.built_in_on(host).is_some() {
+                    self.built_in.rebooted.insert(host);
+                    sim.change_machine(host, Host::abandon_agent);
+                }
                 if self.setup.unprobed.contains(&host) {
                     instruct(sim, host, Instruction::DropProbe);
                 }

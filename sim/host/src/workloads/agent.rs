@@ -11,7 +11,7 @@ use firedrill_world::{Duration, Instant};
 use super::Workload;
 use super::capture::Capture;
 use super::connection::Connection;
-use super::io::{Completion, Io, Operation, Outgoing};
+use super::io::{Completion, Io, Operation, Outgoing, Stage};
 use crate::inspect::recording::capture;
 use crate::kernel::Kernel;
 use crate::net::packet::{Body, Packet};
@@ -21,7 +21,7 @@ const PORTS: RangeInclusive<u16> = 61_000..=65_535;
 
 pub(crate) struct Agent {
     pub(crate) io: Io,
-    /// `None` once the function has returned, which it does only if the set-up fails.
+    /// `None` once the function has been abandoned, or has returned, which it does only if the set-up fails.
     function: Option<Pin<Box<dyn Future<Output = ()>>>>,
     sleep: Option<Sleep>,
     /// The last one may have a request under way. The others are closing.
@@ -40,6 +40,11 @@ impl Agent {
         let io = Io::default();
         let function = Box::pin(workload.run(io.clone()));
         Self { io, function: Some(function), sleep: None, connections: Vec::new(), opened: 0, capture: None }
+    }
+
+    pub(crate) fn abandon(&mut self) {
+        self.function = None;
+        self.io.mailbox().stage = Stage::Finished;
     }
 
     pub(crate) fn next_wake(&self) -> Option<Instant> {

@@ -89,6 +89,8 @@ pub(crate) enum Judgement {
     Holds,
     /// With words that follow the name of the host.
     Fails(String),
+    /// A warning has said why.
+    Undecided,
 }
 
 /// What a client tells the orchestrator.

@@ -11,6 +11,8 @@ mod connection;
 pub(crate) mod http;
 pub(crate) mod io;
 mod jobs;
+#[cfg(test)]
+mod tests;
 mod visit;
 
 use std::collections::BTreeMap;

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::report::Report;
 use super::tested::Tested;
 use super::unchecked::KeptDrill;
 use crate::model::ordering::Gather;
@@ -29,19 +28,21 @@ impl ToleratedExample {
     }
 }
 
-impl Report {
-    /// Each of them in words, with its example.
-    pub(crate) fn tolerated(&self) -> impl Iterator<Item = (String, &ToleratedExample)> {
-        let exits = self.supervised_exits.0.iter();
-        let exits = exits
-            .map(|(exit, example)| (format!("{}: {exit}", example.describe("supervised exit")), example));
+/// Each exit and each failure in words, with its example.
+pub(super) fn described<'a>(
+    exits: &'a Tolerated,
+    failures: &'a Tolerated,
+) -> impl Iterator<Item = (String, &'a ToleratedExample)> {
+    let exits = exits
+        .0
+        .iter()
+        .map(|(exit, example)| (format!("{}: {exit}", example.describe("supervised exit")), example));
 
-        let failures = self.optional_failures.0.iter().map(|(failure, example)| {
-            let advice = "to fail on that, add `failover = true` to the service; `failover = false` leaves these drills out";
-            (format!("{}, {failure}; {advice}", example.describe("optional failure")), example)
-        });
-        exits.chain(failures)
-    }
+    let failures = failures.0.iter().map(|(failure, example)| {
+        let advice = "to fail on that, add `failover = true` to the service; `failover = false` leaves these drills out";
+        (format!("{}, {failure}; {advice}", example.describe("optional failure")), example)
+    });
+    exits.chain(failures)
 }
 
 /// All of them, by their identities.

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::exits::Tolerated;
+use super::exits::{self, Tolerated, ToleratedExample};
 use super::failed::{Failed, include};
 use super::promises::Promises;
 use super::storage::Storage;
@@ -208,6 +208,11 @@ pub enum MergeError {
 }
 
 impl Report {
+    /// What has failed no drill and may still be a bug, in words and with an example.
+    pub(crate) fn tolerated(&self) -> impl Iterator<Item = (String, &ToleratedExample)> {
+        exits::described(&self.supervised_exits, &self.optional_failures)
+    }
+
     /// The report of a campaign that has not begun.
     pub fn new(backend: &str, profile: &str, coverage: Coverage) -> Self {
         Self {

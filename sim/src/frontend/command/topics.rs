@@ -53,8 +53,8 @@ const COMMANDS: [&str; 17] = [
 
 const FIRST: &str = "\
 First drill:
-  firedrill init --program ./app --database postgresql  for a web service: see `firedrill help servers`
-  firedrill init --program ./my-server                  for copies of one server
+  firedrill init --program ./app --database postgresql  for a web service
+  firedrill init --program ./my-server                  for a server: see `firedrill help servers`
   firedrill init --system                               for a Rust state machine, in its package
   firedrill init --turmoil TARGET                       a CI workflow for your turmoil tests
   firedrill init                                        for the built-in cluster

@@ -7,6 +7,7 @@ use super::supervisor::Life;
 use super::{Host, Seen};
 use crate::kernel::End;
 use crate::stack::commands::Command;
+use crate::workloads::Agent;
 use crate::workloads::io::{Io, Stage};
 
 impl Host {
@@ -29,6 +30,11 @@ impl Host {
     pub(super) fn start_agent(&mut self) {
         let now = self.kernel.clock.now();
         self.built_in().iter().for_each(|io| io.mailbox().drill_began = Some(now));
+    }
+
+    /// Lets the client end as soon as it is started.
+    pub(in crate::stack) fn abandon_agent(&mut self) {
+        self.agent.iter_mut().for_each(Agent::abandon);
     }
 
     pub(super) fn advance_agent(&mut self, now: Instant, effects: &mut Effects<Self>) {

@@ -117,6 +117,7 @@ impl Orchestration {
         let name = self.end_present_check();
         let violation = match judgement {
             Judgement::Holds => None,
+            Judgement::Undecided => return,
             Judgement::Fails(fact) => Some(self.violation_of(CHECK, &name, host, &fact)),
         };
         self.conclude_check(name, violation, sim);

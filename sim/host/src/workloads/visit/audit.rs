@@ -107,6 +107,7 @@ impl<'a> Audit<'a> {
         let since = io.now();
 
         while let Err(why) = self.try_new_visit(order.settles_within).await {
+            let Some(why) = why else { return Judgement::Undecided };
             if !io.back_off(since, order.recovers_within).await {
                 return Judgement::Fails(format!(
                     "fails after the recovery: {why}; it was tried for {}",
@@ -125,13 +126,22 @@ impl<'a> Audit<'a> {
         Judgement::Holds
     }
 
-    async fn try_new_visit(&self, settles_within: Duration) -> Result<(), String> {
+    /// The error has no reason if the visit has failed through no fault of the service.
+    async fn try_new_visit(&self, settles_within: Duration) -> Result<(), Option<String>> {
         let Lesson { plan, model, .. } = self.lesson;
         let state = State::after(plan.writes().len());
 
-        let played = play(self.server, plan, state.writes, false).await;
-        let session =
-            played.map_err(|Mismatch { request, how, .. }| format!("{} {how}", plan.name(request)))?.session;
+        let session = match play(self.server, plan, state.writes, false).await {
+            Ok(played) => played.session,
+            Err(Mismatch { request, is_off_page: true, .. }) => {
+                let request = plan.name(request);
+                self.server
+                    .io
+                    .warn(format!("new visits are not judged: the list of {request} is longer than a page"));
+                return Err(None);
+            }
+            Err(Mismatch { request, how, .. }) => return Err(Some(format!("{} {how}", plan.name(request)))),
+        };
 
         let since = self.server.io.now();
         loop {
@@ -144,10 +154,10 @@ impl<'a> Audit<'a> {
                 return Ok(());
             };
             if !self.server.io.back_off(since, settles_within).await {
-                return Err(format!(
+                return Err(Some(format!(
                     "its writes are acknowledged, but {}",
                     self.describe(difference, &session)
-                ));
+                )));
             }
         }
     }

@@ -15,6 +15,7 @@ use super::plan::{Choices, Plan};
 use super::reading::Reading;
 use super::recording::Recording;
 use super::session::{Server, Session, Step};
+use super::words::tagged_words;
 use crate::workloads::http::Response;
 
 /// The age at which samples are read first, and last.
@@ -46,6 +47,8 @@ pub(super) struct Mismatch {
     /// In words that follow the name of the request.
     pub(super) how: String,
     status: Option<u16>,
+    /// Whether it lacks only an element of a list that has become longer than a page.
+    pub(super) is_off_page: bool,
 }
 
 /// A visit without faults.
@@ -80,7 +83,7 @@ pub(super) async fn learn(
     keys: &VisitKeys,
 ) -> Result<Lesson, String> {
     let io = server.io;
-    let (plan, Samples { sessions, answers }) = find_plan(server, recording, keys).await?;
+    let (plan, Samples { sessions, mut answers }) = find_plan(server, recording, keys).await?;
 
     let witnesses = sessions.iter().cloned().collect();
     let mut lesson = Lesson {
@@ -106,7 +109,8 @@ pub(super) async fn learn(
 
     io.sleep(OLDEST_SAMPLE - SETTLED_AFTER).await;
     io.restart_services().await;
-    await_visit(server, &lesson.plan).await?;
+    let after_restart = await_visit(server, &lesson.plan).await?;
+    answers.iter_mut().zip(after_restart.answers).for_each(|(all, answer)| all.push(answer));
 
     for (state, session) in &sessions {
         views.push((*state, lesson.view(server, session, *state, &reads).await));
@@ -116,9 +120,14 @@ pub(super) async fn learn(
 }
 
 /// This visit also changes what depends on the number of visits.
-async fn await_visit(server: &Server<'_>, plan: &Plan) -> Result<(), String> {
+async fn await_visit(server: &Server<'_>, plan: &Plan) -> Result<Played, String> {
     let since = server.io.now();
-    while let Err(Mismatch { request, how, .. }) = play(server, plan, usize::MAX, false).await {
+    loop {
+        let Mismatch { request, how, .. } = match play(server, plan, usize::MAX, false).await {
+            Ok(played) => return Ok(played),
+            Err(mismatch) => mismatch,
+        };
+
         if !server.io.back_off(since, OLDEST_SAMPLE).await {
             return Err(format!(
                 "works only until its services are restarted cleanly: then {} {how}; store what `bootstrap` creates on disk",
@@ -126,7 +135,6 @@ async fn await_visit(server: &Server<'_>, plan: &Plan) -> Result<(), String> {
             ));
         }
     }
-    Ok(())
 }
 
 async fn find_plan(
@@ -183,7 +191,9 @@ fn explain(plan: &Plan, Failure { mismatch, after }: &Failure) -> String {
         response.body.is_empty() && [200, 201].contains(&response.status)
     };
 
-    let advice = if *after > 0 {
+    let advice = if mismatch.is_off_page {
+        "its list has become longer than a page, so record a visit that searches for its object, or lists the newest first"
+    } else if *after > 0 {
         "an earlier visit got past it, so name the value that has to differ each time in `fresh`"
     } else if mismatch.request > 0 && (0..mismatch.request).all(lacks_body) {
         "the recording has no answers to take ids and tokens from; save it with their content"
@@ -277,7 +287,12 @@ fn compare(
     let (response, lacks) = match step {
         Step::Answered { response, lacks } => (response, lacks),
         Step::Unanswered(why) => {
-            return Err(Mismatch { request: index, how: format!("gets {}", why.text()), status: None });
+            return Err(Mismatch {
+                request: index,
+                how: format!("gets {}", why.text()),
+                status: None,
+                is_off_page: false,
+            });
         }
     };
     let recorded = &plan.requests[index].entry.response;
@@ -298,6 +313,7 @@ fn compare(
         was_sent && is_in(&recorded_json, name) && !is_in(&json, &session.spell(name)) && !is_in(&json, name)
     };
 
+    let is_off_page = has_same_status && lacks.is_some() && is_full_page(&response, recorded, session);
     let how = if !has_same_status {
         format!("gets status {} instead of {}", response.status, recorded.status)
     } else if json.as_ref().is_some_and(has_error)
@@ -322,7 +338,27 @@ fn compare(
             format!(": {}", shortened(&text.split_whitespace().collect::<Vec<_>>().join(" "), QUOTED_MAX))
         }
     };
-    Err(Mismatch { request: index, how: how + &said, status: Some(response.status) })
+    Err(Mismatch { request: index, how: how + &said, status: Some(response.status), is_off_page })
+}
+
+/// Whether an answer lists the objects of other visits, and seems to have no room for more.
+fn is_full_page(response: &Response, recorded: &Response, session: &Session) -> bool {
+    const NEXT_PAGE: [&str; 7] =
+        ["page=2", "?p=2", "&p=2", "rel=\"next\"", "offset=", "\"next\":\"", "\"has_more\":true"];
+
+    let has_next_page = |response: &Response| {
+        let text: String = response.text().split_whitespace().chain(response.headers.all("link")).collect();
+        NEXT_PAGE.iter().any(|marker| text.contains(marker))
+    };
+    let json = response.json().unwrap_or_default();
+    let fields = json.as_object().into_iter().flat_map(|fields| fields.values());
+    let has_round_length = fields
+        .chain([&json])
+        .filter_map(|list| list.as_array())
+        .any(|list| list.len() >= 10 && list.len() % 5 == 0);
+
+    let is_shared = tagged_words(&response.text()).any(|(_, tag)| tag != session.tag);
+    is_shared && (has_round_length || has_next_page(response) && !has_next_page(recorded))
 }
 
 /// For each value that a write gives, a fact that has it in every sample of the state after that write.

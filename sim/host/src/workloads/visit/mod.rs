@@ -23,8 +23,6 @@ mod recording;
 mod session;
 mod sources;
 mod summary;
-#[cfg(test)]
-mod tests;
 mod words;
 
 use std::sync::Arc;

@@ -48,7 +48,8 @@ const DROPPED_HEADERS: [&str; 10] = [
 const CACHE_HEADERS: [&str; 2] = ["if-none-match", "if-modified-since"];
 
 /// Words in the path of a `GET` that changes something.
-const CHANGING_WORDS: [&str; 7] = ["logout", "signout", "sign_out", "sign-out", "delete", "remove", "toggle"];
+const CHANGING_WORDS: [&str; 3] = ["delete", "remove", "toggle"];
+const LOGOUT_WORDS: [&str; 4] = ["logout", "signout", "sign_out", "sign-out"];
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Entry {
@@ -95,7 +96,7 @@ fn is_graphql_query(request: &Request) -> bool {
         && !query.contains("mutation")
 }
 
-fn is_write(request: &Request, keys: &VisitKeys) -> bool {
+fn is_write(request: &Request, response: &Response, keys: &VisitKeys) -> bool {
     if keys.writes.iter().any(|pattern| matches(pattern, request)) {
         return true;
     }
@@ -104,8 +105,12 @@ fn is_write(request: &Request, keys: &VisitKeys) -> bool {
     }
 
     let path = request.path().to_ascii_lowercase();
-    let has_changing_word = path.split(['/', '.']).any(|segment| CHANGING_WORDS.contains(&segment));
-    has_changing_word || !["GET", "HEAD", "PROPFIND", "REPORT", "QUERY"].contains(&request.method.as_str())
+    let has_word = |words: &[&str]| path.split(['/', '.']).any(|segment| words.contains(&segment));
+    let asks_for_confirmation = response.status == 200 && response.text().contains("<form");
+
+    has_word(&LOGOUT_WORDS)
+        || has_word(&CHANGING_WORDS) && !asks_for_confirmation
+        || !["GET", "HEAD", "PROPFIND", "REPORT", "QUERY"].contains(&request.method.as_str())
 }
 
 impl Recording {
@@ -132,7 +137,7 @@ impl Recording {
             return self.leave_out(reason);
         }
 
-        let is_write = is_write(&request, keys);
+        let is_write = is_write(&request, &response, keys);
         request.headers.0.retain(|(name, _)| {
             let name = name.to_ascii_lowercase();
             let is_of_cache = !is_write && CACHE_HEADERS.contains(&name.as_str());

@@ -215,7 +215,7 @@ impl BuiltInCheck {
     /// Findings and `known` refer to a check by this name, so it must not change.
     pub const fn name(self) -> &'static str {
         match self {
-            Self::NewVisit => "a new visit succeeds",
+            Self::NewVisit => "new visits succeed",
             Self::WritesLast => "acknowledged writes last",
             Self::WritesAreWhole => "an unacknowledged write is whole or absent",
             Self::WritesAppearOnce => "no write appears twice",
