@@ -198,6 +198,7 @@ impl App {
                 )
             }
             ("POST", "page", _) if field("csrf") != csrf => response(403, "bad token"),
+            ("POST", "page", _) if field("due").contains(char::is_alphabetic) => response(422, "not a date"),
             ("POST", "page", _) => {
                 self.create(user, &field("title"), moment, is_struck)?;
                 Response {
@@ -219,6 +220,11 @@ impl App {
                     200,
                     Value::from_iter(own.map(|(id, note)| json!({ "id": id, "title": note.title }))),
                 )
+            }
+            ("POST", "new", _)
+                if ["kind_id", "state_id"].iter().any(|name| !["", "1"].contains(&&*field(name))) =>
+            {
+                response(422, "no such kind or state")
             }
             ("POST", "new", _) => {
                 response(201, json!({ "id": self.create(user, &field("title"), moment, is_struck)? }))

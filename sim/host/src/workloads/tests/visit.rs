@@ -88,12 +88,39 @@ fn what_has_an_innocent_explanation_is_reported_as_not_judged() {
 }
 
 #[test]
+fn ids_that_only_look_like_the_id_of_the_account_are_sent_as_recorded() {
+    let mut har = sign_up();
+    har["log"]["entries"][2]["request"]["postData"]["text"] =
+        r#"{"title": "Call Bob", "kind_id": "1", "state_id": "1"}"#.into();
+
+    assert_eq!(failed(&har, &[Switch::LosesLikes]), [WritesLast]);
+}
+
+#[test]
+fn a_value_that_is_carried_from_the_wrong_place_is_sent_as_recorded() {
+    let mut har = form_visit();
+    let entries = &mut har["log"]["entries"];
+
+    // The simulated page has its title where the recorded one has the date.
+    let page = entries[1]["response"]["content"]["text"].as_str().unwrap().replace("Notes", "2027-01-04");
+    entries[1]["response"]["content"]["text"] = page.into();
+    let form = entries[2]["request"]["postData"]["text"].as_str().unwrap().to_owned() + "&due=2027-01-04";
+    entries[2]["request"]["postData"]["text"] = form.into();
+
+    assert_eq!(failed(&har, &[Switch::LosesDeletions]), [WritesLast]);
+}
+
+#[test]
 fn forms_are_played_with_their_cookies_tokens_and_links() {
     let mut forms = form_visit();
     assert_eq!(failed(&forms, &[]), []);
     assert_eq!(failed(&forms, &[Switch::NewestOnly(18)]), []);
     assert_eq!(failed(&forms, &[Switch::LosesDeletions]), [WritesLast]);
     assert!(failed(&forms, &[Switch::Wipes]).contains(&WritesLast));
+
+    // The name of a cookie may depend on the installation.
+    let renamed = serde_json::from_str(&forms.to_string().replace("sid=", "sid_4f2a=")).unwrap();
+    assert_eq!(failed(&renamed, &[Switch::LosesDeletions]), [WritesLast]);
 
     // Chrome removes cookies unless it is told to save them.
     for entry in forms["log"]["entries"].as_array_mut().unwrap() {

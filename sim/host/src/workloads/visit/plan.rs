@@ -60,8 +60,15 @@ pub(super) struct PlannedRequest {
     pub(super) entry: Entry,
     pub(super) is_write: bool,
     pub(super) places: Vec<(Place, Vec<Template>)>,
-    /// The short numbers in it, each with the number of its possible sources.
-    numbers: Vec<(NumberKey, usize)>,
+    numbers: Vec<(NumberKey, Options)>,
+}
+
+/// The ways to fill in a short number: from one of several answers, or as it was recorded.
+#[derive(Debug, Clone, Copy)]
+struct Options {
+    count: usize,
+    /// Whether it is an id that no answer has under the same noun. The last option then sends it as it was recorded.
+    is_guess: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -70,8 +77,8 @@ pub(super) struct Plan {
     pub(super) variables: Vec<Variable>,
     /// The recorded values that differ in each visit, in the order of their first use.
     pub(super) fresh: Vec<String>,
-    /// Whether the recorder has removed all cookies, as Chrome does by default.
-    pub(super) lacks_cookies: bool,
+    /// The names of the cookies that are sent as they were recorded. A visit adds any other that it is given, as a browser does.
+    pub(super) recorded_cookies: BTreeSet<String>,
     choices: Choices,
 }
 
@@ -193,13 +200,19 @@ fn short_numbers(part: &Part) -> Vec<(Range<usize>, String)> {
 impl Plan {
     pub(super) fn new(recording: &Recording, choices: &Choices) -> Self {
         let requests = recording.entries.iter().map(PlannedRequest::new).collect();
-        let lacks_cookies =
-            recording.entries.iter().all(|entry| entry.request.headers.get("cookie").is_none());
+
+        // Chrome removes all cookies by default, and some names depend on the installation, such as a hash of its address.
+        let has_cookies = recording.entries.iter().any(|entry| entry.request.headers.get("cookie").is_some());
+        let sent = recording.entries.iter().flat_map(|entry| entry.request.headers.all("cookie"));
+        let sent = sent.flat_map(|header| header.split(';')).filter_map(|pair| pair.split_once('='));
+        let set = recording.entries.iter().filter(|_| has_cookies).flat_map(|entry| entry.response.cookies());
+        let recorded_cookies = sent.chain(set).map(|(name, _)| name.trim().to_owned()).collect();
+
         let mut plan = Self {
             requests,
             variables: Vec::new(),
             fresh: Vec::new(),
-            lacks_cookies,
+            recorded_cookies,
             choices: choices.clone(),
         };
 
@@ -312,11 +325,11 @@ impl Plan {
         Some(self.add_variable(request, source, word))
     }
 
-    /// The variable of a short number, if it gets one, and how many options there are.
-    fn number(&mut self, key: &NumberKey, is_id: bool, earlier: &[Sources<'_>]) -> (Option<usize>, usize) {
+    /// The variable of a short number, if it gets one.
+    fn number(&mut self, key: &NumberKey, is_id: bool, earlier: &[Sources<'_>]) -> (Option<usize>, Options) {
         let (noun, digits) = key;
         if self.choices.fixed.contains(digits) || self.choices.fresh.contains(digits) {
-            return (None, 1);
+            return (None, Options { count: 1, is_guess: false });
         }
 
         let mut found = Vec::new();
@@ -336,10 +349,10 @@ impl Plan {
         let mut options: Vec<_> = found.into_iter().take(3).map(Some).collect();
         options.insert(if is_id || is_related { options.len() } else { 0 }, None);
 
-        let count = options.len();
+        let offered = Options { count: options.len(), is_guess: is_id && !is_related };
         let chosen =
             options.into_iter().nth(self.choices.sources.get(key).copied().unwrap_or_default()).flatten();
-        (chosen.map(|(request, source)| self.add_variable(request, source, digits)), count)
+        (chosen.map(|(request, source)| self.add_variable(request, source, digits)), offered)
     }
 
     /// Other choices that could make this request work. `is_conflict` says that it may have failed because it was sent before.
@@ -354,17 +367,35 @@ impl Plan {
         let guessed: BTreeSet<&String> =
             request.fresh_values().filter(|it| !self.choices.fresh.contains(*it)).collect();
         let given = self.variables.iter().filter(|variable| variable.request == index).map(|it| &it.recorded);
-        let each = guessed.iter().copied().chain(given);
+
+        // A value that a page only suggests, such as today's date, may be taken from the wrong place of a later page.
+        let substitutes =
+            request.templates().filter(|it| it.part.role == Role::Field).flat_map(|it| &it.substitutes);
+        let taken = substitutes.filter_map(|(_, substitute)| match substitute {
+            Substitute::Variable(variable) => Some(&self.variables[*variable].recorded),
+            Substitute::Fresh(_) => None,
+        });
+
+        let each = given.chain(taken.filter(|value| !is_number(value))).chain(guessed.iter().copied());
         let mut fixing: Vec<Choices> =
             each.map(|value| with(&|it| _ = it.fixed.insert(value.clone()))).collect();
         fixing.extend(
             (guessed.len() > 1).then(|| with(&|it| it.fixed.extend(guessed.iter().copied().cloned()))),
         );
 
+        // A form may have several ids of things that exist already, and fails as long as one of them is wrong.
+        let guesses = || request.numbers.iter().filter(|(_, options)| options.is_guess);
+        let as_recorded = || guesses().map(|(key, options)| (key.clone(), options.count - 1));
+
         let mut sources = Vec::new();
         for (key, options) in &request.numbers {
-            sources.extend((0..*options).map(|rank| with(&|it| _ = it.sources.insert(key.clone(), rank))));
+            sources
+                .extend((0..options.count).map(|rank| with(&|it| _ = it.sources.insert(key.clone(), rank))));
         }
+        sources.insert(
+            if guesses().count() > 1 { 0 } else { sources.len() },
+            with(&|it| it.sources.extend(as_recorded())),
+        );
         sources
             .retain(|choices| choices.sources.values().sum::<usize>() > self.choices.sources.values().sum());
 

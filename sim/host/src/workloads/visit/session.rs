@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use firedrill_world::Duration;
 
+use super::locator::Field;
 use super::parts::{Place, Role};
 use super::plan::{Plan, Substitute, Template};
 use super::words::{is_number, is_uuid, tag};
@@ -131,10 +132,11 @@ impl Session {
             }
         }
 
-        if plan.lacks_cookies && !self.cookies.is_empty() {
-            let cookies: Vec<String> =
-                self.cookies.iter().map(|(name, value)| format!("{name}={value}")).collect();
-            request.headers.0.push(("Cookie".to_owned(), cookies.join("; ")));
+        for (name, value) in self.cookies.iter().filter(|(name, _)| !plan.recorded_cookies.contains(*name)) {
+            match request.headers.0.iter_mut().find(|(header, _)| header.eq_ignore_ascii_case("cookie")) {
+                Some((_, cookies)) => *cookies += &format!("; {name}={value}"),
+                None => request.headers.0.push(("Cookie".to_owned(), format!("{name}={value}"))),
+            }
         }
         Some(request)
     }
@@ -190,10 +192,17 @@ impl Session {
             (0..plan.variables.len()).filter(|it| self.values[*it].is_none() && is_wanted(*it)).collect();
         let json = if wanted.is_empty() { None } else { response.json() };
 
+        let sets_other_cookie = response.cookies().any(|(name, _)| !plan.recorded_cookies.contains(name));
+
         let mut lacks = None;
         for position in wanted {
             let variable = &plan.variables[position];
             let value = variable.locator.find(response, json.as_ref(), &|name| self.spell(name));
+
+            // The cookie has another name in this installation, so the recorded one does no harm.
+            let is_renamed = sets_other_cookie && matches!(variable.locator.field, Field::Cookie { .. });
+            let value = value.or_else(|| is_renamed.then(|| variable.recorded.clone()));
+
             lacks = lacks.or_else(|| value.is_none().then(|| variable.name.clone()));
             self.values[position] = value;
         }
