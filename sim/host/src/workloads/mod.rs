@@ -28,7 +28,7 @@ use self::visit::RecordedVisit;
 /// A built-in client whose files and requests have been read.
 #[derive(Debug, Clone)]
 pub(crate) enum Workload {
-    Visit(RecordedVisit),
+    Visit(Box<RecordedVisit>),
     Jobs(Box<Jobs>),
 }
 
@@ -40,7 +40,9 @@ impl Workload {
         problems: &mut Problems,
     ) -> Option<Self> {
         match &client.load {
-            Load::Visit(keys) => RecordedVisit::read(client, keys, stack, problems).map(Self::Visit),
+            Load::Visit(keys) => {
+                Some(Self::Visit(Box::new(RecordedVisit::read(client, keys, stack, problems)?)))
+            }
             Load::Jobs(keys) => Some(Self::Jobs(Box::new(Jobs::read(client, keys, headers, problems)?))),
         }
     }

@@ -137,8 +137,8 @@ impl PlannedRequest {
     /// The values that it probably makes up.
     fn guess_fresh(&self) -> Vec<String> {
         let request = &self.entry.request;
-        let path_words = request.path().split('/').map(|segment| name_words(segment).concat());
-        if !self.is_write || path_words.last().is_some_and(|word| LOGIN_WORDS.contains(&word.as_str())) {
+        let mut path_words = request.path().split('/').map(|segment| name_words(segment).concat());
+        if !self.is_write || path_words.next_back().is_some_and(|word| LOGIN_WORDS.contains(&word.as_str())) {
             return Vec::new();
         }
 
