@@ -11,6 +11,8 @@ use crate::workloads::http::Response;
 /// How much of the text before a value is remembered, and how much of that has to match.
 const CONTEXT_BYTES_MAX: usize = 40;
 const CONTEXT_BYTES_MIN: usize = 2;
+/// How many characters before a value make up its outline.
+const OUTLINE_CHARS: usize = 80;
 /// A fresh name that is further from a value says nothing about it.
 const NEIGHBOUR_BYTES_MAX: usize = 600;
 
@@ -51,8 +53,19 @@ pub(super) struct Context {
     is_number: bool,
     /// How many earlier places have the same text before them.
     position: usize,
+    outline: Outline,
     /// The nearest fresh name, and whether it comes before the value.
     label: Option<(String, bool)>,
+}
+
+/// A longer stretch of the text before a value, without its digits. It tells apart the fields of a form that all end in
+/// `size="10" value="`, even if the page has gained other fields since the recording.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+struct Outline {
+    /// In reverse order.
+    text: String,
+    /// How many earlier places have the same outline.
+    position: usize,
 }
 
 /// A string or a number as it appears in a request.
@@ -157,10 +170,19 @@ impl Context {
 
         let is_number = super::words::is_number(&text[place.clone()]);
         let terminator = text[place.end..].chars().next();
-        let mut context = Self { before: before.to_owned(), terminator, is_number, position: 0, label: None };
+        let mut context = Self {
+            before: before.to_owned(),
+            terminator,
+            is_number,
+            position: 0,
+            outline: Outline { text: outline_before(text, place.start), position: 0 },
+            label: None,
+        };
 
         let candidates = context.candidates(text, before);
-        context.position = candidates.iter().take_while(|other| other.start < place.start).count();
+        let is_earlier = |other: &&Range<usize>| other.start < place.start;
+        context.position = candidates.iter().take_while(is_earlier).count();
+        context.outline.position = context.outline.matches(text, &candidates).take_while(is_earlier).count();
 
         // A label must not lead from a token in the page's form to a name that happens to be listed nearby.
         let is_one_of_many =
@@ -197,7 +219,8 @@ impl Context {
         let candidates = all.find(|candidates| !candidates.is_empty())?;
 
         let Some((label, is_before)) = &self.label else {
-            let place = candidates.get(self.position).or(candidates.last())?;
+            let outlined = self.outline.matches(text, &candidates).nth(self.outline.position);
+            let place = outlined.or(candidates.get(self.position)).or(candidates.last())?;
             return Some(text[place.clone()].to_owned());
         };
 
@@ -215,6 +238,48 @@ impl Context {
     }
 }
 
+impl Outline {
+    fn matches<'a>(
+        &'a self,
+        text: &'a str,
+        places: &'a [Range<usize>],
+    ) -> impl Iterator<Item = &'a Range<usize>> {
+        places.iter().filter(|place| outline_before(text, place.start) == self.text)
+    }
+}
+
+fn outline_before(text: &str, end: usize) -> String {
+    text[..end].chars().rev().filter(|char| !char.is_ascii_digit()).take(OUTLINE_CHARS).collect()
+}
+
 fn distance(one: &Range<usize>, other: &Range<usize>) -> usize {
     one.start.saturating_sub(other.end).max(other.start.saturating_sub(one.end))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn input(name: &str, value: &str) -> String {
+        format!(
+            r#"<p><label>Required</label><input type="text" class="wide" name="{name}" size="10" value="{value}"></p>"#
+        )
+    }
+
+    #[test]
+    fn a_field_is_found_after_the_page_has_gained_others() {
+        let recorded = input("owner", "nobody") + &input("nonce", "f00d42");
+        let start = recorded.find("f00d42").unwrap();
+        let context = Context::of(&recorded, start..start + 6, &[]);
+
+        let later = input("owner", "nobody")
+            + &input("parent", "77")
+            + &input("nonce", "beef99")
+            + &input("due", "5");
+        assert_eq!(context.find(&later, &str::to_owned).as_deref(), Some("beef99"));
+
+        // A page whose text has changed still has the value at its recorded position.
+        let renamed = input("owner", "nobody") + &input("token", "beef99") + &input("due", "5");
+        assert_eq!(context.find(&renamed, &str::to_owned).as_deref(), Some("beef99"));
+    }
 }
