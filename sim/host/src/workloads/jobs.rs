@@ -148,7 +148,10 @@ impl Jobs {
                 }
             }
         }
-        Err(format!("finds its first job not done after {} without faults; {ADVICE}", time(FIRST_JOB_WITHIN)))
+        Err(format!(
+            "finds its first job not done after {} without faults; {ADVICE}, and a 404 counts as 0",
+            time(FIRST_JOB_WITHIN)
+        ))
     }
 
     /// Bursts build up a backlog. Idle spells let connections and workers wait, and leave a job without a successor.

@@ -60,10 +60,11 @@ pub(super) fn accept(
         writeln!(out, "  {pattern}")?;
     }
     writeln!(out, "Campaigns now fail only on other failures, and say when one of these no longer occurs.")?;
+    writeln!(out, "An entry with `after` covers only those faults; without that part, it covers any fault.")?;
     Ok(is_complete)
 }
 
-/// One pattern for each set of faults that a seed needs. Each seed is analysed, since any other would fail the next campaign.
+/// The pattern of a failure, with the faults that it needs. Each seed is analysed, since any other would fail the next campaign.
 fn patterns_of(causes: Causes<'_>, stop: &Stop) -> Vec<String> {
     let Failed { failure, identity, .. } = causes.failed;
 
@@ -76,7 +77,12 @@ fn patterns_of(causes: Causes<'_>, stop: &Stop) -> Vec<String> {
     };
 
     let groups = causes.group(causes.seeds(stop), usize::MAX, stop);
-    groups.iter().map(|group| KnownFailure::text_for(&named, &group.needs)).collect()
+    match &groups[..] {
+        [] => Vec::new(),
+        [only] => vec![KnownFailure::text_for(&named, &only.needs)],
+        // A failure that different faults cause will come after yet another one with the next seeds.
+        _ => vec![named],
+    }
 }
 
 fn add_known(path: &Path, patterns: &[String]) -> Result<(), String> {

@@ -70,7 +70,7 @@ impl<'a> Audit<'a> {
         let repeated: Vec<u64> = all.into_iter().filter(|id| counts[id] > 1).collect();
         if let Some(first) = repeated.first() {
             let fact = format!(
-                "finds {} done more than once; that one {} times",
+                "finds {} done more than once; the first of them was done {} times",
                 self.describe(&repeated),
                 counts[first]
             );

@@ -178,6 +178,18 @@ fn the_user_can_correct_what_is_played_and_judged() {
     assert_eq!(outcome.learned.requests[2].fresh, [] as [&str; 0]);
 }
 
+#[test]
+fn a_correction_that_matches_nothing_gets_a_warning() {
+    let keys = "ignore = ['lieks', 'title']\nreads = ['POST /serach']\nskip = ['GET /recent']";
+    let outcome = visit_with(&sign_up(), keys, &mut App::new(0, &[]));
+
+    assert!(
+        outcome.has_warning("\"lieks\" of `ignore`") && outcome.has_warning("\"POST /serach\" of `reads`"),
+        "{outcome:?}"
+    );
+    assert!(!outcome.has_warning("\"title\" of") && !outcome.has_warning("of `skip`"), "{outcome:?}");
+}
+
 proptest::proptest! {
     #![proptest_config(proptest::test_runner::Config::with_cases(16))]
 

@@ -10,7 +10,7 @@ use firedrill::scenario::stack::VisitKeys;
 use firedrill_world::Duration;
 
 use super::locator::has_string;
-use super::model::{Model, Read, State, View};
+use super::model::{Model, Read, State, View, has_field};
 use super::plan::{Choices, Plan};
 use super::reading::Reading;
 use super::recording::Recording;
@@ -83,6 +83,12 @@ pub(super) async fn learn(
     keys: &VisitKeys,
 ) -> Result<Lesson, String> {
     let io = server.io;
+    for (key, patterns) in [("reads", &keys.reads), ("writes", &keys.writes), ("skip", &keys.skip)] {
+        for pattern in patterns.iter().filter(|pattern| !recording.matched.contains(*pattern)) {
+            io.warn(format!("no recorded request begins with {pattern:?} of `{key}`"));
+        }
+    }
+
     let (plan, Samples { sessions, mut answers }) = find_plan(server, recording, keys).await?;
 
     let witnesses = sessions.iter().cloned().collect();
@@ -115,6 +121,17 @@ pub(super) async fn learn(
     for (state, session) in &sessions {
         views.push((*state, lesson.view(server, session, *state, &reads).await));
     }
+    let readings = || views.iter().flat_map(|(_, view)| view.values()).chain(answers.iter().flatten());
+    for name in keys
+        .ignore
+        .iter()
+        .filter(|name| !readings().flat_map(|it| it.facts.keys()).any(|path| has_field(path, name)))
+    {
+        io.warn(format!(
+            "no answer has the field {name:?} of `ignore`; `run` lists the fields that are judged"
+        ));
+    }
+
     (lesson.model, lesson.useless) = Model::learn(&lesson.plan, &views, &answers, &keys.ignore);
     Ok(lesson)
 }
@@ -198,11 +215,13 @@ fn explain(plan: &Plan, Failure { mismatch, after }: &Failure) -> String {
     } else if mismatch.request > 0 && (0..mismatch.request).all(lacks_body) {
         "the recording has no answers to take ids and tokens from; save it with their content"
     } else if matches!(mismatch.status, Some(401 | 403 | 302 | 303)) {
-        "if it needs an account or a key, create that in the service's `bootstrap`, or record the sign-up too"
+        "if it needs an account or a key, create that in `setup` or `bootstrap`, or record the sign-up too"
+    } else if mismatch.status >= Some(500) {
+        "if the database lacks its tables, create them in `setup` or `bootstrap`; `run --verbose` shows what the service has logged"
     } else if mismatch.status.is_none() {
         "check `service` and `port`, or leave out a request that waits for events with `skip`"
     } else {
-        "create the data that it needs in the service's `bootstrap`, or leave it out with `skip`"
+        "create the data that it needs in `setup` or `bootstrap`, or leave it out with `skip`"
     };
     format!("does not work without faults: {} {}; {advice}", plan.name(mismatch.request), mismatch.how)
 }

@@ -13,8 +13,10 @@ const CONTEXT_BYTES_MAX: usize = 40;
 const CONTEXT_BYTES_MIN: usize = 2;
 /// How many characters before a value make up its outline.
 const OUTLINE_CHARS: usize = 80;
-/// A fresh name that is further from a value says nothing about it.
+/// A fresh name within this distance of a value belongs to the same object.
 const NEIGHBOUR_BYTES_MAX: usize = 600;
+/// One that is further away may belong to it, because one element of a list can have several kilobytes of markup.
+const ELEMENT_BYTES_MAX: usize = 16_000;
 
 /// The recorded fresh names, each with its spelling in one visit.
 pub(super) type Spelling<'a> = &'a dyn Fn(&str) -> String;
@@ -54,8 +56,16 @@ pub(super) struct Context {
     /// How many earlier places have the same text before them.
     position: usize,
     outline: Outline,
-    /// The nearest fresh name, and whether it comes before the value.
-    label: Option<(String, bool)>,
+    label: Option<Label>,
+}
+
+/// The fresh name that is nearest to a value. It finds the visit's own element wherever a list puts that.
+#[derive(Debug, Clone, PartialEq, Eq)]
+struct Label {
+    name: String,
+    is_before: bool,
+    /// In bytes.
+    distance: usize,
 }
 
 /// A longer stretch of the text before a value, without its digits. It tells apart the fields of a form that all end in
@@ -189,10 +199,22 @@ impl Context {
             is_number || candidates.iter().any(|other| text[other.clone()] != text[place.clone()]);
         let names = fresh.iter().flat_map(|name| occurrences(text, name).map(move |at| (name, at)));
         let nearest = names.min_by_key(|(_, at)| distance(at, &place));
-        if let Some((name, at)) = nearest.filter(|(_, at)| distance(at, &place) <= NEIGHBOUR_BYTES_MAX)
+
+        // A link in the page's menu may have another link of its form between itself and the first name.
+        let is_in_same_element = |at: &Range<usize>| {
+            let between = at.start.min(place.start)..at.start.max(place.start);
+            let is_rival = |other: &Range<usize>| {
+                between.contains(&other.start) && text[other.clone()] != text[place.clone()]
+            };
+            distance(at, &place) <= ELEMENT_BYTES_MAX && !candidates.iter().any(is_rival)
+        };
+        let is_near = |at: &Range<usize>| distance(at, &place) <= NEIGHBOUR_BYTES_MAX;
+
+        if let Some((name, at)) = nearest.filter(|(_, at)| is_near(at) || is_in_same_element(at))
             && (is_one_of_many || before.ends_with('/'))
         {
-            context.label = Some((name.clone(), at.start < place.start));
+            let is_before = at.start < place.start;
+            context.label = Some(Label { name: name.clone(), is_before, distance: distance(&at, &place) });
         }
         context
     }
@@ -218,18 +240,22 @@ impl Context {
         let mut all = [0].into_iter().chain(cuts).map(|cut| self.candidates(text, &self.before[cut..]));
         let candidates = all.find(|candidates| !candidates.is_empty())?;
 
-        let Some((label, is_before)) = &self.label else {
+        // A distant name is needed only to choose between different values. Without it, a link of the menu is still there.
+        let has_choice = candidates.iter().any(|other| text[other.clone()] != text[candidates[0].clone()]);
+        let Some(label) =
+            self.label.as_ref().filter(|label| has_choice || label.distance <= NEIGHBOUR_BYTES_MAX)
+        else {
             let outlined = self.outline.matches(text, &candidates).nth(self.outline.position);
             let place = outlined.or(candidates.get(self.position)).or(candidates.last())?;
             return Some(text[place.clone()].to_owned());
         };
 
-        let name = spelling(label);
+        let name = spelling(&label.name);
         let names: Vec<Range<usize>> = occurrences(text, &name).collect();
         let pairs = candidates.iter().flat_map(|place| names.iter().map(move |at| (place, at)));
         let (place, _) = pairs
-            .filter(|(place, at)| (at.start < place.start) == *is_before)
-            .filter(|(place, at)| distance(at, place) <= NEIGHBOUR_BYTES_MAX * 2)
+            .filter(|(place, at)| (at.start < place.start) == label.is_before)
+            .filter(|(place, at)| distance(at, place) <= label.distance.max(NEIGHBOUR_BYTES_MAX) * 2)
             .min_by_key(|(place, at)| distance(at, place))?;
 
         // The slug of another visit is never the right value.
@@ -264,6 +290,22 @@ mod tests {
         format!(
             r#"<p><label>Required</label><input type="text" class="wide" name="{name}" size="10" value="{value}"></p>"#
         )
+    }
+
+    #[test]
+    fn an_id_is_taken_from_the_own_element_of_a_list_however_much_markup_that_has() {
+        let markup = "<i></i> ".repeat(300);
+        let element =
+            |title: &str, id: u32| format!(r#"<h2>{title}</h2>{markup}<a href="/edit/{id}">Edit</a>"#);
+
+        let recorded = element("Bread", 3);
+        let start = recorded.find("3\"").unwrap();
+        let context = Context::of(&recorded, start..start + 1, &["Bread".to_owned()]);
+        let find = |page: String| context.find(&page, &|name| format!("{name}zq00002"));
+
+        // After a clock step, the newest element is no longer the first.
+        assert_eq!(find(element("Breadzq00001", 11) + &element("Breadzq00002", 12)).as_deref(), Some("12"));
+        assert_eq!(find(element("Breadzq00001", 11) + &element("Breadzq00003", 13)), None);
     }
 
     #[test]

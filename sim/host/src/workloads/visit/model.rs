@@ -106,12 +106,15 @@ impl Detail {
     }
 }
 
+/// Whether a name of `ignore` applies to a path.
+pub(super) fn has_field(path: &str, name: &str) -> bool {
+    name == path || path.split(['.', '[', ']']).any(|field| field == name)
+}
+
 /// The paths of these samples that may be compared at all, each with the greatest detail for that.
 fn comparable(samples: &[&Reading], plan: &Plan, ignored: &[String]) -> BTreeMap<String, Detail> {
     let is_shared = samples.iter().any(|sample| sample.is_shared);
-    let is_ignored = |path: &str| {
-        ignored.iter().any(|name| name == path || path.split(['.', '[', ']']).any(|field| field == name))
-    };
+    let is_ignored = |path: &str| ignored.iter().any(|name| has_field(path, name));
     let is_volatile = |value: &String| {
         looks_like_time(value) && !plan.requests.iter().any(|request| request.sends(value.trim_matches('"')))
     };

@@ -129,6 +129,12 @@ impl PlannedRequest {
         self.templates().any(|template| occurrences(&template.part.text, word).next().is_some())
     }
 
+    /// Whether it sends a word that is not inside a value which an answer has given.
+    fn makes_up(&self, word: &str) -> bool {
+        self.templates()
+            .any(|template| occurrences(&template.part.text, word).any(|place| template.is_free(&place)))
+    }
+
     pub(super) fn fresh_values(&self) -> impl Iterator<Item = &String> {
         let substitutes = self.templates().flat_map(|template| &template.substitutes);
         substitutes.filter_map(|(_, it)| if let Substitute::Fresh(value) = it { Some(value) } else { None })
@@ -316,7 +322,7 @@ impl Plan {
     /// The variable of a word that a request sends for the first time, if an earlier answer has it.
     fn word(&mut self, word: &str, earlier: &[Sources<'_>]) -> Option<usize> {
         let is_chosen = self.choices.fixed.contains(word) || self.choices.fresh.contains(word);
-        if is_chosen || self.requests[..earlier.len()].iter().any(|request| request.sends(word)) {
+        if is_chosen || self.requests[..earlier.len()].iter().any(|request| request.makes_up(word)) {
             return None;
         }
 

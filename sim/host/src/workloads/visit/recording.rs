@@ -1,6 +1,6 @@
 //! The requests of a visit that are played, with the answers that they had when they were recorded.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use firedrill::scenario::stack::VisitKeys;
 
@@ -65,6 +65,8 @@ pub(super) struct Recording {
     pub(super) port: Option<u16>,
     /// How many requests are not played, for each reason.
     pub(super) left_out: BTreeMap<&'static str, usize>,
+    /// The patterns of `reads`, `writes` and `skip` that a request has matched.
+    pub(super) matched: BTreeSet<String>,
 }
 
 /// Why there is no recording.
@@ -133,6 +135,9 @@ impl Recording {
     }
 
     pub(super) fn add(&mut self, mut request: Request, response: Response, keys: &VisitKeys) {
+        let patterns = keys.reads.iter().chain(&keys.writes).chain(&keys.skip);
+        self.matched.extend(patterns.filter(|pattern| matches(pattern, &request)).cloned());
+
         if let Some(reason) = self.reason_to_leave_out(&request, &response, keys) {
             return self.leave_out(reason);
         }

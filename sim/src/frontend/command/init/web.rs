@@ -60,7 +60,7 @@ impl<'a> Workload<'a> {
         };
 
         section
-            + "\n[fuzz]\n# A campaign is INCOMPLETE unless something would have noticed a failure after each kind of fault.\nrequire_judged = true\n"
+            + "\n[fuzz]\n# A campaign is INCOMPLETE if a kind of fault has struck, and nothing would have noticed a failure after it.\nrequire_judged = true\n"
     }
 
     pub(super) fn script(self, service: &str, port: u16) -> Option<Template> {
@@ -98,15 +98,19 @@ pub(super) fn starter(args: &InitArgs, workload: Workload<'_>) -> Starter {
     let command = args.program.as_deref().unwrap_or("./server");
     let port = args.port.or_else(|| guess_port(command)).unwrap_or(USUAL_PORT);
 
-    let (database, uses_database, victim) =
-        match DATABASES.iter().find(|(name, ..)| Some(*name) == args.database.as_deref()) {
-            Some((name, variable, url)) => (
-                format!("[service.db]\nuse = \"{name}\"\n\n"),
-                format!("env.{variable} = \"{url}\"\ndepends_on = [\"db\"]\n"),
-                "db",
+    let (database, uses_database, victim) = match DATABASES
+        .iter()
+        .find(|(name, ..)| Some(*name) == args.database.as_deref())
+    {
+        Some((name, variable, url)) => (
+            format!(
+                "[service.db]\nuse = \"{name}\"\n# bootstrap = \"./create-schema\"    # runs once, when the database is ready\n\n"
             ),
-            None => (String::new(), String::new(), "web"),
-        };
+            format!("env.{variable} = \"{url}\"\ndepends_on = [\"db\"]\n"),
+            "db",
+        ),
+        None => (String::new(), String::new(), "web"),
+    };
 
     let stack = format!(
         include_str!("web.txt"),

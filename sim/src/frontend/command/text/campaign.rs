@@ -118,7 +118,8 @@ impl Display for Page<'_> {
                 .iter()
                 .try_for_each(|command| writeln!(f, "    {command}"))?;
         }
-        if !report.missed.is_empty() {
+        // A campaign that a failure has ended could not reach everything.
+        if !report.missed.is_empty() && (report.complete || report.failures.is_empty()) {
             writeln!(f)?;
             for goal in &report.missed {
                 writeln!(f, "  {} never reached: {goal}", paint(BAD, "✗"))?;
