@@ -12,6 +12,7 @@ use serde_json::{Map, json};
 use super::page::{Believed, Explanation, Line, LineKind, Programs};
 use super::terminal::{self, processes, timeline, wrap};
 use crate::analysis::backend::{Focus, Play, Story};
+use crate::analysis::explain::fold::{EVENTS_MAX, fold};
 use crate::analysis::explain::{Diagnosis, Restarts, is_worth_other_seeds, log};
 use crate::analysis::shrink::Wanted;
 use crate::analysis::why::Why;
@@ -26,8 +27,6 @@ use crate::running::inspect::Process;
 use crate::running::pool::{Lookahead, Pool, RunRequest};
 use crate::running::stop::{Allowance, Stop};
 
-/// Reports of nodes that are shown: the last ones.
-const STORY_MAX: usize = 60;
 /// Of messages, and of the lines that a passing run does not print: the first ones and the last ones.
 const LINES_MAX: usize = 16;
 /// Frames of a thread that waits, and the processes whose threads are shown.
@@ -124,24 +123,18 @@ pub(crate) fn story<S: Driver>(
     let cause = Diagnosis::of(&pool, &scenario, record, &play.stop);
     let second_digest = cause.as_ref().map(|cause| cause.evidence.digest);
     let mut text = cause.as_ref().map(tell_cause).unwrap_or_default();
-    let mut chain = match &cause {
-        Some(cause) => log::telling(
-            &matters(&cause.story(record), &[], at_us),
-            record.violation.as_ref(),
-            &cause.evidence.probes,
-        ),
-        None => happened(record, at_us),
+    let (chain, left_out) = match &cause {
+        Some(cause) => {
+            let story = matters(&cause.story(record), &[], at_us);
+            fold(log::telling(&story, record.violation.as_ref(), &cause.evidence.probes), &[])
+        }
+        None => fold(entries(&matters(&record.story, &[], at_us)), concerned(record)),
     };
-    let mut surplus =
-        chain.iter().filter(|entry| entry.kind == EntryKind::Event).count().saturating_sub(STORY_MAX);
-    let earlier = if surplus > 0 {
-        format!(", without the first {}", counted(surplus, "event"))
+    let earlier = if left_out > 0 {
+        format!(" ({} left out; --from and --until show them)", counted(left_out, "event"))
     } else {
         String::new()
     };
-    chain.retain(|entry| {
-        entry.kind != EntryKind::Event || surplus.checked_sub(1).inspect(|left| surplus = *left).is_none()
-    });
     let title = if record.has_passed() { "Events" } else { "Events before the failure" };
     text += &section(&format!("{title}{earlier}"), &chain);
     text.extend(cause.iter().map(|cause| tell_waits(&cause.waits)));
@@ -239,13 +232,13 @@ pub(crate) fn explanation<S: Driver>(scenario: &DrillSpec, record: &Record, why:
 /// What led to the end. Of a long story, what the nodes concerned saw matters most.
 fn happened(record: &Record, at_us: u64) -> Vec<Entry> {
     let all = matters(&record.story, &[], at_us);
-    // Where a check or an assertion noticed it says little of where it began.
-    let nodes = record
-        .violation
-        .as_ref()
-        .filter(|broken| !broken.is_named_by_user())
-        .map_or(&[][..], |broken| &broken.nodes);
-    entries(&if all.len() > STORY_MAX { matters(&record.story, nodes, at_us) } else { all })
+    entries(&if all.len() > EVENTS_MAX { matters(&record.story, concerned(record), at_us) } else { all })
+}
+
+/// The nodes of a failure. Where a check or an assertion noticed it says little of where it began.
+fn concerned(record: &Record) -> &[String] {
+    let broken = record.violation.as_ref().filter(|broken| !broken.is_named_by_user());
+    broken.map_or(&[], |broken| &broken.nodes)
 }
 
 /// What the drill did, and what happened on the nodes concerned; on all, where none are named.

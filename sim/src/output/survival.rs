@@ -190,6 +190,10 @@ impl SurvivalTable {
         })
     }
 
+    pub(crate) fn without_list_of_failures(self) -> Self {
+        Self { failures: Vec::new(), ..self }
+    }
+
     /// The failing cells of each failure. Every cell keeps its own drill, since two bugs can fail the same check.
     fn failures_by_identity(&self) -> Vec<Vec<&FailingCell>> {
         // The identity of a check has only its name, and not what it has printed.

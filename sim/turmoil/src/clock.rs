@@ -1,7 +1,7 @@
 //! The clocks that `std::time` reads in a forked run.
 //!
 //! The monotonic clock of a host is tokio's, so that a deadline means the same to both. Its wall clock follows that, with the steps
-//! and the drift of the drill.
+//! and the drift of the drill. tokio's clock stands still within a poll, so code that keeps reading a clock moves it itself.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -17,17 +17,27 @@ const UPTIME: Duration = Duration::from_secs(400 * 86_400);
 /// turmoil lets each new runtime sleep for this long.
 const HEAD_START: Duration = Duration::from_millis(1);
 const MILLION: i128 = 1_000_000;
+/// After so many readings of one moment, the reader is probably waiting for the clock.
+const FREE_READINGS: u64 = 1_000;
+/// Each further reading takes about as long as a real one. That time doubles now and then, so that a long wait stays cheap.
+const READING_TAKES: Duration = Duration::from_nanos(20);
+const DOUBLES_EVERY: u64 = 2_048;
+const DOUBLINGS_MAX: u64 = 16;
 
 static IS_SIMULATED: AtomicBool = AtomicBool::new(false);
 /// The latest simulated time that was seen. Code outside of hosts reads it, also on other threads.
 static ELAPSED_US: AtomicU64 = AtomicU64::new(0);
 static EPOCH_US: AtomicU64 = AtomicU64::new(0);
 
-/// Whether any blocking wait has expired in this run.
+/// Whether any clock has been moved ahead of the simulation in this run.
 static HAS_WAITED: AtomicBool = AtomicBool::new(false);
 
 thread_local! {
-    /// The end of the last expired [`Wait`] on this thread, for each host that runs on it.
+    /// The host and the moment of the last reading on this thread, and how often that was repeated.
+    static READINGS: Cell<(Option<usize>, Duration, u64)> = const { Cell::new((None, Duration::ZERO, 0)) };
+    /// Whether that was a reading of the time-stamp counter.
+    static HAS_READ_COUNTER: Cell<bool> = const { Cell::new(false) };
+    /// The end of the last expired [`Wait`] or busy wait on this thread, for each host that runs on it.
     static WAITED_UNTIL: RefCell<BTreeMap<Option<usize>, Duration>> = const { RefCell::new(BTreeMap::new()) };
     /// When the run began. It is set only on the thread of the run, and only while tokio may be asked for the time.
     static ORIGIN: Cell<Option<Instant>> = const { Cell::new(None) };
@@ -128,10 +138,28 @@ impl Wait {
     }
 
     pub(crate) fn expire(self, length: Duration) {
-        HAS_WAITED.store(true, Relaxed);
+        jump_to(self.began + length);
+    }
+}
 
-        // A thread that is ending has no entry any more.
-        let _ = WAITED_UNTIL.try_with(|ends| ends.borrow_mut().insert(logs::host(), self.began + length));
+fn jump_to(moment: Duration) {
+    HAS_WAITED.store(true, Relaxed);
+
+    // A thread that is ending has no entry any more. An allocator may read the clock while the entry is added.
+    let _ =
+        WAITED_UNTIL.try_with(|ends| ends.try_borrow_mut().map(|mut ends| ends.insert(logs::host(), moment)));
+}
+
+/// Moves the clock of a caller that keeps reading the same moment.
+fn count_reading(uptime: Duration) {
+    let (host, moment, before) = READINGS.get();
+    let count = if (host, moment) == (logs::host(), uptime) { before + 1 } else { 0 };
+    READINGS.set((logs::host(), uptime, count));
+    HAS_READ_COUNTER.set(false);
+
+    if let Some(surplus) = count.checked_sub(FREE_READINGS) {
+        let doublings = (surplus / DOUBLES_EVERY).min(DOUBLINGS_MAX);
+        jump_to(uptime.max(waited_until()) + READING_TAKES * (1 << doublings));
     }
 }
 
@@ -144,12 +172,28 @@ fn waited_until() -> Duration {
     end.ok().flatten().unwrap_or_default()
 }
 
-fn uptime() -> Duration {
-    UPTIME + in_host().unwrap_or_else(|| Duration::from_micros(ELAPSED_US.load(Relaxed)))
+/// The simulated uptime. A reading that `counts` may move the caller's clock ahead of it.
+fn uptime(counts: bool) -> Duration {
+    let in_host = in_host();
+    let uptime = UPTIME + in_host.unwrap_or_else(|| Duration::from_micros(ELAPSED_US.load(Relaxed)));
+
+    // How often tokio reads the clock between tasks can depend on real time.
+    if counts && (in_host.is_none() || tokio::task::try_id().is_some()) {
+        count_reading(uptime);
+    }
+    uptime
 }
 
 pub(crate) fn monotonic() -> Duration {
-    uptime().max(waited_until())
+    uptime(true).max(waited_until())
+}
+
+/// The monotonic clock for the time-stamp counter. A reading right after one of a clock shows the same time, so a calibration is exact.
+#[cfg(target_arch = "x86_64")]
+pub(crate) fn for_counter() -> Duration {
+    let now = uptime(HAS_READ_COUNTER.get()).max(waited_until());
+    HAS_READ_COUNTER.set(true);
+    now
 }
 
 pub(crate) fn wall() -> Duration {
@@ -168,7 +212,8 @@ pub(crate) fn wall() -> Duration {
 
     // Linux cannot be set to a time before 1970 either.
     let now_us = i128::from(EPOCH_US.load(Relaxed)) + elapsed_us + offset_us.unwrap_or(0);
-    Duration::from_micros(u64::try_from(now_us).unwrap_or(0)) + waited_until().saturating_sub(uptime())
+    let uptime = uptime(true);
+    Duration::from_micros(u64::try_from(now_us).unwrap_or(0)) + waited_until().saturating_sub(uptime)
 }
 
 /// The wall clock of the running host, with or without `isolate!`. This serves `firedrill-sim-node`, and may change.

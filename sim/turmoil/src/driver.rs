@@ -26,6 +26,20 @@ use crate::play::{Job, Played, Unfinished, play};
 use crate::setup::{Layout, Setup};
 use crate::{window, words};
 
+/// The limits that turmoil reports only by a panic: a part of its message, what has happened, and what to do.
+const LIMITS: [[&str; 3]; 2] = [
+    [
+        "server socket buffer full",
+        "more connections wait for a listener than turmoil allows",
+        "raise its limit: .builder(|builder| builder.tcp_capacity(1024))",
+    ],
+    [
+        "trigger_noop() cannot be used",
+        "a barrier cannot suspend a task that calls `trigger_noop`",
+        "give those events a type of their own, and leave it out of `barriers!`",
+    ],
+];
+
 /// One turmoil test.
 #[derive(Clone)]
 pub(crate) struct Turmoil {
@@ -193,13 +207,9 @@ fn record_of(scenario: &DrillSpec, played: Played) -> Record {
     let name = record.culprit.map_or("", |host| scenario.name_of(host));
     name.trim_end_matches(|char: char| !char.is_alphabetic()).clone_into(&mut record.kind);
 
-    // turmoil reports this only in the message of its panic.
-    let is_overrun =
-        record.violation.as_ref().is_some_and(|broken| broken.fact.contains("server socket buffer full"));
-    record.void = is_overrun.then(|| {
-        let help = "raise its limit: .builder(|builder| builder.tcp_capacity(1024))";
-        problem(scenario, "more connections wait for a listener than turmoil allows", help).after_a_run()
-    });
+    let fact = record.violation.as_ref().map_or("", |broken| &broken.fact);
+    let limit = LIMITS.iter().find(|[message, ..]| fact.contains(message));
+    record.void = limit.map(|[_, what, help]| problem(scenario, what, help).after_a_run());
     record.close(scenario)
 }
 
@@ -265,7 +275,8 @@ impl Engine for Turmoil {
     const UNSEEDED: &'static str = "On Linux, `firedrill_turmoil::isolate!();` in the test's file makes the usual causes repeat: \
         the order of a `HashMap`, `std::time`, `getrandom` and `rand`, a `select!` without `biased;`, and statics. These bypass it: \
         the timing of threads, real files, process ids, and what the test takes from the real clock before its drill, as fastrand and \
-        tempfile do. So do hashbrown and ahash, if a container forbids turning off address randomisation. If only ids or timestamps \
+        tempfile do. So do hashbrown and ahash, if a container forbids turning off address randomisation, and clocks that read the \
+        processor's counter, such as quanta, except on x86-64 with glibc. If only ids or timestamps \
         differ, and nothing acts on them, call `.ignore_contents()`.";
 
     fn adapt(&self, test: &mut Test) {

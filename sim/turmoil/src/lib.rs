@@ -109,25 +109,31 @@
 //!
 //! - [`drill_with`] adds a [`Context`]: invariants that are checked after every tick, roles such as a leader for faults to aim at, a
 //!   seeded generator, and a linearizability check.
+//! - With the types of [`net`] and [`fs`] in place of turmoil's, faults also strike inside a message, and between a write and its sync.
+//!   [`barriers!`] adds points of your own.
 //! - [`Drill::faults`] limits the kinds of fault, and [`Drill::builder`] sets turmoil's options. With ticks of 10 ms, idle time is ten
 //!   times cheaper.
 //! - [`isolate!`] needs Linux. It plays each run in its own process, so assert inside the simulation, or in [a closure](Check) that the
 //!   setup returns.
-//! - `docs/guides/tokio.md` in the repository lists all faults and limits, and covers proptest and disk faults.
+//! - `docs/guides/tokio.md` in the repository lists all faults and limits, and covers proptest.
 #![cfg_attr(not(target_os = "linux"), allow(dead_code, reason = "only Linux has forked runs"))]
 
+mod barriers;
 mod clock;
 mod context;
 mod driver;
+pub mod fs;
 mod hearing;
 mod hosts;
 mod idle;
+mod io;
 #[cfg(target_os = "linux")]
 mod isolation;
 mod link;
 mod log_crate;
 mod logs;
 mod mode;
+pub mod net;
 mod network;
 #[cfg(not(target_os = "linux"))]
 mod no_isolation;
@@ -156,6 +162,9 @@ pub use firedrill_world::Rng;
 pub use turmoil;
 use turmoil::{Builder, Sim};
 
+#[doc(hidden)]
+pub use self::barriers::BarrierWatch;
+pub use self::barriers::Barriers;
 #[doc(hidden)]
 pub use self::clock::host_wall_clock;
 pub use self::context::{Context, History, Invocation};
@@ -189,6 +198,9 @@ pub fn drill_with<C: Check>(
         enter_disk: None,
         duration: None,
         hang_timeout: Duration::from_secs(10),
+        loses_power: true,
+        sector_bytes: 1,
+        barriers: Vec::new(),
     };
     Drill { setup, test: Test::default() }
 }
@@ -282,7 +294,25 @@ impl Drill {
 
     /// Peers see the connections of a host close in every random crash. For code that relies on TCP keepalive, which turmoil lacks.
     pub const fn without_power_loss(mut self) -> Self {
-        self.test.loses_power = false;
+        self.setup.loses_power = false;
+        self
+    }
+
+    /// A power loss tears an append to a file of [`fs`] only at a multiple of this offset, such as 512.
+    ///
+    /// The default is 1, because in a long file any record may lie across two sectors.
+    ///
+    /// # Panics
+    /// If it is zero.
+    pub const fn sector_bytes(mut self, bytes: usize) -> Self {
+        assert!(bytes > 0, "a sector has at least one byte");
+        self.setup.sector_bytes = bytes;
+        self
+    }
+
+    /// Makes turmoil's barriers points at which random drills delay a task or crash its host. See [`barriers!`].
+    pub fn barriers(mut self, barriers: Barriers) -> Self {
+        self.setup.barriers.push(barriers);
         self
     }
 
@@ -293,7 +323,8 @@ impl Drill {
     }
 
     /// Random drills draw only these verbs, of `kill`, `partition`, `isolate`, `cut`, `hold` and `link`. [`isolate!`] adds
-    /// `clock_step` and `clock_rate`.
+    /// `clock_step` and `clock_rate`. [`net`] adds `short_reads`, `short_writes` and `reset_mid_message`, [`fs`] adds `disk` and
+    /// `fail_sync`, and [barriers](Self::barriers) add `delay_task`.
     pub fn faults(mut self, verbs: &[&str]) -> Self {
         self.test.faults = Some(verbs.iter().map(|verb| (*verb).to_owned()).collect());
         self
@@ -349,6 +380,7 @@ impl Drill {
     fn player(self, turn: &isolation::Turn) -> Player<Turmoil> {
         let Self { setup, mut test } = self;
         test.spared.clone_from(&setup.spared);
+        test.loses_power = setup.loses_power;
         test.input_seed = turn.input_seed;
         test.aims = Mode::current().forks();
         let has_duration = setup.duration.is_some();

@@ -31,11 +31,14 @@ pub(crate) enum Heard {
     Unread,
     /// A link dropped or held a packet.
     Stopped { from: IpAddr, to: IpAddr, is_dropped: bool },
+    /// `Sim::crash` was called for a host.
+    Crashed(IpAddr),
 }
 
 struct Listener {
-    /// Their names in turmoil.
+    /// Their names in turmoil. The first call of the setup, which has no list yet, adds them as they run.
     hosts: Vec<String>,
+    learns_hosts: bool,
     wants_lines: bool,
     heard: Vec<Heard>,
 }
@@ -72,7 +75,7 @@ static DETAILS: LazyLock<Vec<(String, LevelFilter)>> = LazyLock::new(|| {
 
 /// Listens while a run is played. Without `wants_lines`, the events of hosts cost next to nothing.
 pub(crate) fn listening<T>(hosts: Vec<String>, wants_lines: bool, run: impl FnOnce() -> T) -> T {
-    LISTENER.set(Some(Listener { hosts, wants_lines, heard: Vec::new() }));
+    LISTENER.set(Some(Listener { learns_hosts: hosts.is_empty(), hosts, wants_lines, heard: Vec::new() }));
     HOST.set(None);
     LazyLock::force(&DETAILS);
     let done = tracing::dispatcher::with_default(&DISPATCHES[0], run);
@@ -168,6 +171,11 @@ fn is_turmoil(metadata: &Metadata<'_>) -> bool {
     metadata.target() == "turmoil" && metadata.module_path().is_some_and(|path| path.starts_with("turmoil::"))
 }
 
+/// Whether an event of turmoil's says that a host is crashed or bounced.
+fn is_of_life(metadata: &Metadata<'_>) -> bool {
+    metadata.module_path() == Some("turmoil::sim") && metadata.fields().field("addr").is_some()
+}
+
 struct Logs;
 
 impl Subscriber for Logs {
@@ -177,7 +185,9 @@ impl Subscriber for Logs {
 
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {
         if is_turmoil(metadata) {
-            return metadata.name() == "node" || metadata.module_path() == Some("turmoil::top");
+            return metadata.name() == "node"
+                || metadata.module_path() == Some("turmoil::top")
+                || is_of_life(metadata);
         }
         if metadata.target() == PROBE_TARGET {
             HAS_RECEIVED_PROBE.set(true);
@@ -195,7 +205,13 @@ impl Subscriber for Logs {
 
     fn event(&self, event: &Event<'_>) {
         let metadata = event.metadata();
-        if is_turmoil(metadata) {
+        if is_turmoil(metadata) && is_of_life(metadata) {
+            let mut line = Line(String::new());
+            event.record(&mut line);
+            if let Some(ip) = line.0.strip_prefix(" Crash addr=").and_then(|ip| ip.parse().ok()) {
+                hear(Heard::Crashed(ip));
+            }
+        } else if is_turmoil(metadata) {
             let mut packet = Packet::default();
             event.record(&mut packet);
             if let Packet { is_dropped: Some(is_dropped), from: Some(from), to: Some(to) } = packet {
@@ -224,8 +240,13 @@ struct NodeName;
 
 impl Visit for NodeName {
     fn record_str(&mut self, _: &Field, name: &str) {
-        let find = |listener: &Listener| listener.hosts.iter().position(|host| host == name);
-        set_host(LISTENER.with_borrow(|listener| listener.as_ref().and_then(find)));
+        let find = |listener: &mut Listener| {
+            if listener.learns_hosts && listener.hosts.iter().all(|host| host != name) {
+                listener.hosts.push(name.to_owned());
+            }
+            listener.hosts.iter().position(|host| host == name)
+        };
+        set_host(LISTENER.with_borrow_mut(|listener| listener.as_mut().and_then(find)));
     }
 
     fn record_debug(&mut self, _: &Field, _: &dyn fmt::Debug) {}
@@ -236,12 +257,22 @@ struct Line(String);
 
 impl Visit for Line {
     fn record_debug(&mut self, field: &Field, value: &dyn fmt::Debug) {
-        // Writing to a string never fails.
-        let _ = match field.name() {
-            "message" => write!(self.0, " {value:?}"),
+        let _may_be_cut = match field.name() {
+            "message" => write!(self, " {value:?}"),
             name if name.starts_with("log.") => Ok(()),
-            name => write!(self.0, " {name}={value:?}"),
+            name => write!(self, " {name}={value:?}"),
         };
+    }
+}
+
+impl fmt::Write for Line {
+    /// A bug may log a buffer of a gigabyte. Formatting that would look like a task that does not yield.
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        const BYTES_MAX: usize = 64 << 10;
+
+        let room = BYTES_MAX.saturating_sub(self.0.len());
+        self.0.push_str(&text[..text.floor_char_boundary(room)]);
+        if text.len() > room { Err(fmt::Error) } else { Ok(()) }
     }
 }
 

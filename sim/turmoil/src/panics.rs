@@ -7,6 +7,9 @@ use std::cell::{Cell, RefCell};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Once;
 
+use firedrill::record::Detail;
+
+use crate::io::HostIo;
 use crate::watch::{self, Death};
 
 /// A panic that the hook has seen.
@@ -38,9 +41,17 @@ impl Failure {
         match self {
             Self::Panic(Panic { place, message, .. }) => format!("panics at {place}: {message}"),
             Self::Death(Death { status: Some(status), .. }) => format!("ends the process ({status})"),
-            Self::Death(_) => {
-                "does not yield, and was killed; look for an endless loop or a blocking call".to_owned()
+            Self::Death(Death { stack, .. }) => {
+                let frames: String = stack.iter().map(|frame| format!("\n  in {frame}")).collect();
+                format!("does not yield, and was killed; look for an endless loop or a blocking call{frames}")
             }
+        }
+    }
+
+    pub(crate) fn detail(&self) -> Detail {
+        match self {
+            Self::Panic(Panic { place, .. }) => Detail::Panic { place: place.clone() },
+            Self::Death(_) => Detail::None,
         }
     }
 }
@@ -67,8 +78,13 @@ pub fn noted<T>(step: impl FnOnce() -> T) -> (T, Option<Panic>) {
                 message: panic.payload_as_str().unwrap_or("no message").to_owned(),
                 host: crate::logs::host(),
             };
+            let gives_up = || {
+                let how = || format!("panics at {}", noted().place);
+                HostIo::current().is_some_and(|host| host.gives_up(how))
+            };
+
             // A thread that is ending has no run any more.
-            if !tolerate(noted()) {
+            if !tolerate(noted()) && !gives_up() {
                 let _ = FIRST.try_with(|first| first.borrow_mut().get_or_insert_with(noted).host);
             }
             if !IS_QUIET.get() {

@@ -8,17 +8,19 @@ use firedrill::in_test::{SentOptions, SentRecord};
 use firedrill::record::Record;
 use firedrill::scenario::{DrillSpec, NO_PANIC, Start, Trigger};
 use firedrill::stop::Stop;
-use firedrill_world::{DiskHealth, FaultLog, Instant, micros};
+use firedrill_world::{DiskHealth, FaultLog, Instant, Seed, micros};
 use serde::{Deserialize, Serialize};
 
+use crate::barriers::Suspensions;
 use crate::hearing::Hearing;
 use crate::hosts::Host;
 use crate::idle::Ticks;
+use crate::io::RunIo;
 use crate::link::Shared;
 use crate::mode::Mode;
 use crate::network::Network;
 use crate::own_faults::{OwnLink, OwnNetwork};
-use crate::run::{Cluster, rule_of};
+use crate::run::{Cluster, Inside, rule_of};
 use crate::setup::Setup;
 use crate::trail::Trail;
 use crate::window::{self, WindowUse};
@@ -81,8 +83,13 @@ pub(crate) fn play(
 
     let mut tolerated = setup.tolerated_panics.clone();
     tolerated.extend(scenario.off.contains_key(NO_PANIC.name).then(String::new));
+
+    let seed = Branch::seed(Options::from(job.options).branch, job.seed);
+    let io = RunIo::new(&seed, setup.sector_bytes);
     let (played, places) = panics::tolerating(tolerated, || {
-        logs::listening(names, wants_lines, || run(setup, scenario, job, stop))
+        logs::listening(names, wants_lines, || {
+            io.enter(|| run(setup, scenario, job, (&seed, io.clone()), stop))
+        })
     });
 
     let mut played = played?;
@@ -92,12 +99,17 @@ pub(crate) fn play(
     Ok(played)
 }
 
-fn run(setup: &Setup, scenario: &DrillSpec, job: &Job, stop: &Stop) -> Result<Played, Unfinished> {
+fn run(
+    setup: &Setup,
+    scenario: &DrillSpec,
+    job: &Job,
+    (seed, io): (&Seed, RunIo),
+    stop: &Stop,
+) -> Result<Played, Unfinished> {
     let options = Options::from(job.options);
-    let seed = Branch::seed(options.branch, job.seed);
     let hearing = Hearing::begin(scenario, job.installs_logger);
     let (sim, context) =
-        match panics::guarded(|| setup.build(scenario.net, job.window, job.removes_fail_rate, &seed)) {
+        match panics::guarded(|| setup.build(scenario.net, job.window, job.removes_fail_rate, seed)) {
             Ok(built) => built,
             Err(failure) => return Ok(failed_setup(job.seed, &failure)),
         };
@@ -117,7 +129,12 @@ fn run(setup: &Setup, scenario: &DrillSpec, job: &Job, stop: &Stop) -> Result<Pl
         return Err(Unfinished::refused("the setup adds other hosts than in its first call", help));
     };
 
-    let mut cluster = Cluster::new(scenario, options, (sim, &job.hosts), (network, context), hearing, stop);
+    // Where random drills have no power losses, nothing else would test that data is synced.
+    let crash_keeps_data = Mode::current().forks() && setup.loses_power;
+    let inside = Inside::new(io, Suspensions::install(&setup.barriers), crash_keeps_data);
+
+    let mut cluster =
+        Cluster::new(scenario, options, (sim, &job.hosts), (network, context, inside), hearing, stop);
     cluster.spared = &setup.spared;
     cluster.removes_fail_rate = job.removes_fail_rate;
     cluster.enter_disk.clone_from(&setup.enter_disk);
@@ -177,8 +194,9 @@ fn conclude(mut cluster: Cluster<'_>, mut record: Record) -> Result<Played, Unfi
         scenario,
         sim,
         context,
-        events,
+        mut events,
         network,
+        inside,
         mut basis,
         is_abandoned,
         is_stopped,
@@ -189,7 +207,7 @@ fn conclude(mut cluster: Cluster<'_>, mut record: Record) -> Result<Played, Unfi
     } = cluster;
     let history =
         context.history.as_ref().map_or_else(History::default, |history| history.recorder().history());
-    let _unjudged = teardown::dropping(|| panics::guarded(|| drop((sim, context))));
+    let _unjudged = teardown::dropping(|| panics::guarded(|| drop((sim, context, inside))));
     if is_stopped {
         return Err(Unfinished::Stopped(now));
     }
@@ -210,6 +228,7 @@ fn conclude(mut cluster: Cluster<'_>, mut record: Record) -> Result<Played, Unfi
 
     let own_links = network.own_links();
     let Shared { trail, window, .. } = network.shared;
+    events.record_calls(&mut record);
     record.expectations = events.results();
     record.violation = events.violation;
     record.story = events.story;

@@ -9,8 +9,10 @@ use firedrill_world::{LinkSpec, Seed};
 use serde::{Deserialize, Serialize};
 use turmoil::{Builder, Sim};
 
+use crate::barriers::Barriers;
 use crate::context::Context;
 use crate::hosts::{self, Host};
+use crate::io::RunIo;
 use crate::{clock, logs, panics, teardown};
 
 /// turmoil's own limit must never end a run.
@@ -33,6 +35,9 @@ pub(crate) struct Setup {
     pub(crate) enter_disk: Option<teardown::EnterDisk>,
     pub(crate) duration: Option<Duration>,
     pub(crate) hang_timeout: Duration,
+    pub(crate) loses_power: bool,
+    pub(crate) sector_bytes: usize,
+    pub(crate) barriers: Vec<Barriers>,
 }
 
 /// What is the same in every run of a test.
@@ -79,10 +84,12 @@ impl Setup {
             );
         }
 
+        let seed = Seed::from_u64(1);
+        let io = RunIo::new(&seed, self.sector_bytes);
         let layout = logs::listening(Vec::new(), false, || {
             let build = || {
-                panics::guarded(|| {
-                    self.build(LinkSpec::DEFAULT, crate::window::USUAL, false, &Seed::from_u64(1))
+                io.enter(|| {
+                    panics::guarded(|| self.build(LinkSpec::DEFAULT, crate::window::USUAL, false, &seed))
                 })
             };
             // A panic that a task has caught fails the first run, if it is not tolerated.
@@ -90,7 +97,7 @@ impl Setup {
             let (sim, context) = built.map_err(|failure| format!("the setup {}", failure.describe()))?;
 
             let roles = context.roles.iter().map(|role| role.name.to_owned()).collect();
-            let hosts = teardown::dropping(|| hosts::of(sim));
+            let hosts = io.enter(|| teardown::dropping(|| hosts::of(sim)));
             Ok::<_, String>(Layout { hosts, roles, has_checks: context.has_checks() })
         })?;
 

@@ -4,7 +4,7 @@
 
 use std::cell::{Cell, RefCell};
 use std::sync::OnceLock;
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
+use std::sync::atomic::{AtomicI32, AtomicU64, AtomicUsize, Ordering::Relaxed};
 
 use serde::{Deserialize, Serialize};
 
@@ -14,6 +14,8 @@ pub(crate) struct Progress {
     pub(crate) transitions: AtomicU64,
     /// The index of the running host plus one, or zero.
     pub(crate) host: AtomicUsize,
+    /// The id of the thread that plays the run.
+    pub(crate) thread: AtomicI32,
 }
 
 /// Set only in a forked run.
@@ -26,6 +28,8 @@ pub(crate) struct Death {
     pub(crate) host: Option<usize>,
     /// Its exit status in words; `None` if it hung and was killed.
     pub(crate) status: Option<String>,
+    /// Where it hung, the innermost function first. It may be empty.
+    pub(crate) stack: Vec<String>,
 }
 
 thread_local! {

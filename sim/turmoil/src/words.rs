@@ -1,14 +1,15 @@
 //! What a scenario can say on turmoil, and the refusal of everything else.
 
 use std::sync::LazyLock;
+use std::time::Duration;
 
 use firedrill::drill::Recorder;
 use firedrill::file::{Key, Kind, Problem, Problems, Span, key};
 use firedrill::record::intern;
 use firedrill::scenario::stack::ASSERTION;
 use firedrill::scenario::{
-    BOOTS, CHECKED, Dialect, DrillSpec, EXITS, EventRow, InvariantRow, NO_PANIC, Start, SymbolRow, Trigger,
-    VERBS, Verb, Vocabulary, WHO,
+    BOOTS, CHECKED, Dialect, DrillSpec, EXITS, EventRow, InvariantRow, NO_PANIC, Operation, Start, Step,
+    SymbolRow, Trigger, VERBS, Verb, Vocabulary, WHO,
 };
 
 use crate::hosts::Host;
@@ -38,13 +39,13 @@ pub(crate) const HEARS_LOGS: InvariantRow = InvariantRow {
 pub(crate) const POWER_LOSS: Key = key(
     "power_loss",
     Kind::BOOL,
-    "The host sends nothing more, not even a FIN, and its packets in flight are lost.",
+    "The host sends nothing more, not even a FIN, and its packets in flight are lost. So is a part of its unsynced data.",
 );
 /// The verbs that need the clocks of [`isolate!`](crate::isolate).
 const CLOCK_VERBS: [&str; 2] = ["clock_step", "clock_rate"];
 
 /// The verbs that turmoil can express, and what they do there if that needs saying.
-const EXPRESSED: [(&str, Option<&str>); 11] = [
+const EXPRESSED: [(&str, Option<&str>); 12] = [
     (
         "kill",
         Some(
@@ -66,9 +67,62 @@ const EXPRESSED: [(&str, Option<&str>); 11] = [
     ("heal", None),
     ("clock_step", None),
     ("clock_rate", Some("Runs the wall clock fast or slow. Timers and `Instant` keep true time.")),
+    (
+        "disk",
+        Some(
+            "Makes the disk of `firedrill_turmoil::fs` full (files cannot grow), stalled (syncs hang), slow, or unsynced (syncs do nothing).",
+        ),
+    ),
 ];
+
+/// A fault that lasts, and strikes the calls of its target.
+const INSIDE: Verb = Verb { keys: &[WHO], ends: Some("ends"), ..Verb::PLAIN };
+
+/// The verbs that need this package's own types, or barriers.
+const OWN_VERBS: &[Verb] = &[
+    Verb {
+        name: "short_reads",
+        example: "short_reads = \"a\"",
+        doc: "Makes half of the reads from a stream of `firedrill_turmoil::net` return a part of the data. The rest comes up to 20 ms later.",
+        ..INSIDE
+    },
+    Verb {
+        name: "short_writes",
+        example: "short_writes = \"a\"",
+        doc: "Makes half of the writes to such a stream take only a part of their bytes.",
+        ..INSIDE
+    },
+    Verb {
+        name: "reset_mid_message",
+        example: "reset_mid_message = \"a\"",
+        doc: "Makes half of the reads from such a stream return a part of the data, and then resets the connection.",
+        ..INSIDE
+    },
+    Verb {
+        name: "fail_sync",
+        example: "fail_sync = \"a\"",
+        doc: "Makes the syncs of `firedrill_turmoil::fs` fail with EIO. No later sync writes their data, which stays readable until the \
+              host goes down.",
+        ..INSIDE
+    },
+    Verb {
+        name: "delay_task",
+        example: "delay_task = \"there\"",
+        doc: "Holds the task that has triggered the barrier in the `when` of this step. The other tasks go on.",
+        ends: Some("lets the task go on"),
+        ..INSIDE
+    },
+];
+
 /// The keys of those verbs that it cannot.
 const UNEXPRESSED: [&str; 7] = ["wall", "addr", "lose_disk", "config", "only", "duplicate", "bandwidth"];
+
+/// The values of `call` that only programs have.
+const UNSEEN_CALLS: [(Operation, &str); 3] = [
+    (Operation::Request, "call = \"request\""),
+    (Operation::Reply, "call = \"reply\""),
+    (Operation::Clock, "call = \"clock\""),
+];
 
 static NARROWED: LazyLock<Vec<Verb>> = LazyLock::new(|| {
     let narrow = |verb: &Verb| {
@@ -86,7 +140,7 @@ static NARROWED: LazyLock<Vec<Verb>> = LazyLock::new(|| {
             ..*verb
         })
     };
-    VERBS.iter().filter_map(narrow).collect()
+    VERBS.iter().filter_map(narrow).chain(OWN_VERBS.iter().copied()).collect()
 });
 
 static KILL_OR_POWER_LOSS: LazyLock<Verb> = LazyLock::new(|| {
@@ -133,8 +187,16 @@ pub(crate) fn for_files(roles: &[String]) -> Dialect {
 /// The same with every verb, so that [`refuse`] can say why one does not work here.
 pub(crate) fn for_reading(roles: &[String]) -> Dialect {
     let mut dialect = for_files(roles);
-    dialect.verbs = VERBS.iter().map(with_power_loss).collect();
+    dialect.verbs = VERBS.iter().map(with_power_loss).chain(OWN_VERBS).collect();
     dialect
+}
+
+const fn waits_for(step: &Step<Trigger>) -> Option<Operation> {
+    if let Start::AfterEvent(Trigger::Breakpoint(point), _) = &step.start {
+        Some(point.operation())
+    } else {
+        None
+    }
 }
 
 /// Reports what a scenario asks for and turmoil cannot do.
@@ -144,17 +206,19 @@ pub(crate) fn refuse(scenario: &DrillSpec, hosts: &[Host], problems: &mut Proble
         let problem = span
             .map_or_else(|| Problem::without_place(what.clone()), |span| Problem::new(span, &what, "here"));
         problems.push(problem).help(
-            "remove it; `firedrill_host::Sim` has pauses, clocks, disks and more faults of the network",
+            "remove it; `firedrill_host::Sim` has pauses, and more faults of clocks, disks and the network",
         );
     };
     for step in &scenario.steps {
-        let is_expressed = EXPRESSED.iter().any(|(name, _)| step.action.is(name));
+        let is_expressed = NARROWED.iter().any(|verb| step.action.is(verb.name));
         let key = step.action.args.0.keys().find(|key| UNEXPRESSED.contains(key)).copied();
         if let Some(word) = if is_expressed { key } else { Some(step.action.verb.name) } {
             unexpressed(word, Some(step.span));
         }
-        if matches!(&step.start, Start::AfterEvent(Trigger::Breakpoint(point), _) if point.is_call()) {
-            unexpressed("call", Some(step.span));
+        for (operation, word) in UNSEEN_CALLS {
+            if waits_for(step) == Some(operation) {
+                unexpressed(word, Some(step.span));
+            }
         }
     }
     let net = &scenario.net;
@@ -172,6 +236,19 @@ pub(crate) fn refuse(scenario: &DrillSpec, hosts: &[Host], problems: &mut Proble
         for name in names.filter(|name| hosts.iter().any(|host| host.is_client && host.name == *name)) {
             let what = format!("`{name}` is a client, and turmoil cannot {} one", step.action.verb.name);
             problems.add(step.span, what, "here").help("name a host, or add this one with `sim.host`");
+        }
+    }
+    for step in scenario.steps.iter().filter(|step| step.action.is("delay_task")) {
+        if waits_for(step) != Some(Operation::Barrier)
+            || !matches!(step.start, Start::AfterEvent(_, Duration::ZERO))
+        {
+            problems
+                .add(
+                    step.span,
+                    "`delay_task` holds a task at a barrier, and this step does not fire at one",
+                    "here",
+                )
+                .help("write when = { barrier = \"NAME\" }, without `after`");
         }
     }
     for step in scenario.steps.iter().filter(|step| lacks_clocks(step.action.verb)) {

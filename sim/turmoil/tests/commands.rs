@@ -64,7 +64,7 @@ fn a_finding_is_small_and_every_command_works_on_it() {
     };
     says(printed("--drill explain"), 1, "INFO charged key=0");
     // As `cargo test -q` calls it.
-    says(&format!("{} --quiet", printed("--drill replay")), 0, "REPRODUCED");
+    says(&format!("{command} replay {} --quiet", file.replace(".toml", ".json")), 0, "REPRODUCED");
     says(&format!("unset IS_DEFECTIVE; {command}=2 run"), 2, "--drill=2 selects nothing");
     says(&format!("{command} run {file} --format github"), 1, "::error ");
     says(&format!("{command} shrink {file}"), 0, "[[step]]");
@@ -81,6 +81,53 @@ fn a_finding_is_small_and_every_command_works_on_it() {
     package.shell(printed("mkdir -p"), 0);
     says(&format!("ONLY_KEPT=1 {test}"), 101, "tests/drills/suite/commands.subject/");
     package.shell(&format!("unset IS_DEFECTIVE; {test}"), 0);
+}
+
+/// Both clients fail one assertion after a crash, and one of them after a slow link too, if another test starts it.
+#[test]
+fn subject_with_two_causes() {
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use turmoil::net::{TcpListener, TcpStream};
+
+    let is_defective = std::env::var_os("IS_DEFECTIVE").is_some();
+    let drill = firedrill_turmoil::drill(move |sim| {
+        sim.host("server", || async {
+            let listener = TcpListener::bind("0.0.0.0:1").await?;
+            loop {
+                let _client_may_be_gone = listener.accept().await?.0.write_u8(1).await;
+            }
+        });
+        for name in ["ann", "bob"] {
+            sim.client(name, async move {
+                let request = async { TcpStream::connect("server:1").await?.read_u8().await };
+                let answer = tokio::time::timeout(std::time::Duration::from_millis(20), request).await;
+                assert!(!is_defective || matches!(answer, Ok(Ok(1))), "no answer");
+                Ok(())
+            });
+        }
+    });
+    drill
+        .scenario(&format!("{WITHOUT_EFFECT}\nnet.latency = '3ms'"))
+        .fuzz(0..if is_defective { 30 } else { 1 });
+}
+
+#[test]
+#[cfg(unix)]
+#[ignore = "runs in .ci/run"]
+fn one_assertion_gives_one_finding_and_one_command_and_is_announced_at_once() {
+    let failure = Package::new("one-finding").shell("./suite --exact commands::subject_with_two_causes", 101);
+
+    let counts = ["cp -n", "--drill", "1 finding"].map(|part| failure.matches(part).count());
+    assert_eq!(counts, [1; 3], "{failure}");
+    assert!(failure.contains("FIREDRILL_SEED="), "{failure}");
+
+    // Only what bypasses the test harness begins with the name of the test.
+    for client in ["ann", "bob"] {
+        let is_live = |line: &str| {
+            line.starts_with("commands::subject_with_two_causes: ✗ seed") && line.contains(client)
+        };
+        assert!(failure.lines().any(is_live), "{failure}");
+    }
 }
 
 /// One of its runs never returns, if another test starts it.

@@ -7,6 +7,7 @@ mod context;
 mod crashes;
 mod faults;
 mod kept;
+mod like_tokio;
 mod options;
 mod settings;
 #[path = "../../examples/shop/on_turmoil.rs"]

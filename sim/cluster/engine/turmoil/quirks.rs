@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use firedrill_core::limits::FRAME_PREFIX_BYTES;
+use firedrill_turmoil::net::split_point;
 use firedrill_world::{HostIx, Rng, Seed};
 
 /// The share of socket calls that are irregular, in parts per million.
@@ -49,9 +49,6 @@ impl Quirks {
         if available < 2 || !self.is_irregular() {
             return available;
         }
-
-        // A uniform draw would hardly ever split the length prefix.
-        let most = if self.0.chance_ppm(250_000) { FRAME_PREFIX_BYTES } else { available };
-        usize::try_from(self.0.between(1, most.min(available - 1) as u64)).unwrap_or(available)
+        split_point(available, &mut self.0)
     }
 }

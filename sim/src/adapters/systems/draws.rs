@@ -77,8 +77,8 @@ impl<S: Driver> RandomDrills<S> {
             }
             Some(like) => {
                 let pairs = pool.system.situations(like, &tuning);
-                if !pairs.0.is_empty() {
-                    survival = Survival::of_pairs(&pairs.0, pairs.round_length());
+                if !pairs.pairs.is_empty() {
+                    survival = Survival::of_pairs(&pairs.pairs, pairs.point_names(), pairs.round_length());
                 }
                 pool.system.random_with(Some(like), tuning.clone())
             }
@@ -199,7 +199,8 @@ impl<S: Driver> RandomDrills<S> {
             let has_given_up = record
                 .exits
                 .iter()
-                .any(|exit| exit.termination.process == Process::Service && !exit.termination.is_stopped);
+                .any(|exit| exit.termination.process == Process::Service && !exit.termination.is_stopped)
+                || record.basis.has_excused(Cause::DiskError);
 
             let own = record.services.iter().find(|service| service.name == purpose.service);
             let is_judged = |service: &&ServiceWork| {

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::analysis::backend::ChangedFiles;
 use crate::model::ordering::{Gather, OrderByKey};
 use crate::model::outcome::{self, Failure};
-use crate::model::record::{ClientWork, Record, identity};
+use crate::model::record::{ClientWork, Detail, Record, identity};
 use crate::model::scenario::{FaultSet, KnownFailure};
 
 /// All seeds that failed for one reason.
@@ -38,6 +38,12 @@ pub struct Failed {
     /// The seeds by the faults that they need. Empty if none was shrunk.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) causes: Vec<CauseGroup>,
+    /// Further causes that were left unshrunk, each with its seeds.
+    #[serde(skip)]
+    pub(crate) unshrunk: Vec<(FaultSet, Vec<u64>)>,
+    /// The seeds that fail the same assertion with another identity, such as on another client.
+    #[serde(skip)]
+    pub(crate) absorbed: BTreeSet<u64>,
     /// The facts of the first seed, for a report that cannot wait for another run.
     #[serde(skip)]
     pub(crate) first_facts: Option<Found>,
@@ -54,7 +60,7 @@ impl Failed {
 
     /// The first seed that can be played again.
     pub fn first_that_ends(&self) -> Option<u64> {
-        self.seeds.iter().copied().find(|seed| !self.hung.contains(seed))
+        self.seeds.iter().copied().find(|seed| !self.hung.contains(seed) && !self.absorbed.contains(seed))
     }
 }
 
@@ -107,6 +113,9 @@ pub struct Found {
     /// Whether a fault of its run met the work of client programs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) meets_work: bool,
+    /// Where the code of a test has panicked.
+    #[serde(skip)]
+    pub(crate) panic_place: Option<String>,
 }
 
 impl Found {
@@ -121,6 +130,11 @@ impl Found {
                 source: broken.source.to_owned(),
                 nodes: broken.nodes.clone(),
                 at_us: broken.at_us,
+                panic_place: if let Detail::Panic { place } = &broken.detail {
+                    Some(place.clone())
+                } else {
+                    None
+                },
                 meets_work,
                 ..Self::default()
             });
@@ -171,9 +185,30 @@ impl Failed {
             files: BTreeMap::new(),
             found: None,
             causes: Vec::new(),
+            unshrunk: Vec::new(),
+            absorbed: BTreeSet::new(),
             first_facts: None,
             left_out: BTreeMap::new(),
         }
+    }
+
+    /// Whether both fail one assertion, perhaps on different hosts or with different values.
+    pub(crate) fn has_assertion_of(&self, other: &Self) -> bool {
+        let assertion = |failed: &Self| {
+            let place = failed.first_facts.as_ref().and_then(|facts| facts.panic_place.clone());
+            place.unwrap_or_else(|| identity::parts(&failed.identity).2.to_owned())
+        };
+        self.failure == other.failure && assertion(self) == assertion(other)
+    }
+
+    /// Takes over the seeds of another failure of its assertion.
+    pub(crate) fn absorb(&mut self, other: Self) {
+        assert!(self.has_assertion_of(&other));
+
+        include(&mut self.seeds, &other.seeds);
+        include(&mut self.hung, &other.hung);
+        self.absorbed.extend(other.seeds);
+        self.left_out.extend(other.left_out);
     }
 
     /// Adds the groups of another shard.
@@ -218,7 +253,8 @@ impl Failed {
     /// The seeds that have the faults of none of the causes.
     pub(crate) fn unexplained(&self) -> Vec<u64> {
         let explained = self.causes.iter().flat_map(|group| group.seeds.iter().chain(&group.likely));
-        let explained: BTreeSet<&u64> = explained.gather();
+        let explained: BTreeSet<&u64> =
+            explained.chain(self.unshrunk.iter().flat_map(|(_, seeds)| seeds)).gather();
         self.seeds.iter().copied().filter(|seed| !explained.is_empty() && !explained.contains(seed)).collect()
     }
 

@@ -34,7 +34,7 @@ pub(crate) use self::promises::PromiseRow;
 #[doc(hidden)]
 pub use self::promises::{PromiseResult, Promises, Timing};
 pub(crate) use self::rate::{measure, seeds_unmeasured};
-pub(crate) use self::report::CRASH_POINT;
+pub(crate) use self::report::{CRASH_POINT, PROGRESS};
 pub use self::report::{FORMAT, GOALS_FROM_SEEDS, MergeError, Report, Terms, Totals};
 pub use self::storage::StorageFaults;
 pub(crate) use self::survival::{Counts, Standing, Survival};

@@ -298,16 +298,14 @@ impl Survival {
         let needed: Vec<_> = pairs.iter().map(needed_by).collect();
         let controls = play(needed.iter().flatten().flatten().cloned().collect());
 
-        let mut survival = Self::of_pairs(&pairs, rota.schedule().1.length());
+        let point_names = pairs.iter().map(|pair| rota.point_names(pair));
+        let mut survival = Self::of_pairs(&pairs, point_names, rota.schedule().1.length());
         for (cell, lists) in survival.cells.iter_mut().zip(&needed) {
             let unnoticed = |list: &Vec<Control>| {
                 let mut results = controls.iter().filter(|result| list.contains(&result.control));
                 if results.clone().any(|result| result.noticed) { None } else { results.next().cloned() }
             };
             cell.unnoticed = lists.iter().find_map(unnoticed);
-        }
-        for (cell, pair) in survival.cells.iter_mut().zip(&pairs) {
-            cell.point_names = rota.point_names(pair);
         }
 
         Self {
@@ -334,14 +332,18 @@ impl Survival {
         (self.require_judged && unjudged > 0).then_some(unjudged)
     }
 
-    pub(crate) fn of_pairs(pairs: &[Pair], round: u64) -> Self {
-        let cell = |pair: &Pair| Cell {
+    pub(crate) fn of_pairs(
+        pairs: &[Pair],
+        point_names: impl Iterator<Item = Vec<String>>,
+        round: u64,
+    ) -> Self {
+        let cell = |(pair, point_names): (&Pair, Vec<String>)| Cell {
             service: pair.service.clone(),
             situation: pair.situation().to_owned(),
             counts: Counts::default(),
             points: Some(pair.points).filter(|points| *points > 0),
             tried_points: BTreeSet::new(),
-            point_names: Vec::new(),
+            point_names,
             obstacle: pair.obstacle.map(str::to_owned),
             unnoticed: None,
             spared_sharer: pair.spared_sharer.clone(),
@@ -349,7 +351,7 @@ impl Survival {
             example: None,
         };
 
-        Self { round, cells: pairs.iter().map(cell).collect(), ..Self::default() }
+        Self { round, cells: pairs.iter().zip(point_names).map(cell).collect(), ..Self::default() }
     }
 
     pub(crate) const fn is_empty(&self) -> bool {

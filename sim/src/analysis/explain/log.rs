@@ -10,6 +10,8 @@ use crate::model::text::say::general;
 
 /// Lines of a node before it goes down, and before the failure.
 const LAST_LINES: usize = 3;
+/// Lines of each node after a fault.
+const FIRST_LINES: usize = 2;
 /// Lines of one shape on one node.
 const REPEATS_MAX: usize = 3;
 /// Lines that mention one thing that the verdict names.
@@ -55,7 +57,29 @@ pub(crate) fn unusual(
     firsts.into_iter().map(counted).collect()
 }
 
-/// What the drill and the machines did, the last lines of nodes that went down or failed, and those that name what the verdict names.
+/// Marks the first lines of each node after each fault, unless the node has printed their like before.
+fn onsets(story: &[Event]) -> Vec<bool> {
+    let mut known = BTreeSet::new();
+    let mut shown: Option<BTreeMap<&Option<String>, usize>> = None;
+
+    let mut onsets = vec![false; story.len()];
+    for (entry, is_onset) in story.iter().zip(&mut onsets) {
+        if matches!(entry.kind, EventKind::FaultStart(..)) {
+            shown = Some(BTreeMap::new());
+        }
+
+        let is_new = entry.kind == EventKind::Output && known.insert((&entry.node, shape(entry, &[])));
+        if let Some(shown) = shown.as_mut().filter(|_| is_new) {
+            let lines = shown.entry(&entry.node).or_default();
+            *lines += 1;
+            *is_onset = *lines <= FIRST_LINES;
+        }
+    }
+    onsets
+}
+
+/// What the drill and the machines did, the first new lines after each fault, the last lines of nodes that went down or failed, and those
+/// that name what the verdict names.
 pub(crate) fn telling(story: &[Event], broken: Option<&BrokenRule>, probes: &[String]) -> Vec<Entry> {
     let nodes =
         Vec::from_iter(story.iter().filter_map(|entry| entry.node.as_deref()).collect::<BTreeSet<_>>());
@@ -67,7 +91,7 @@ pub(crate) fn telling(story: &[Event], broken: Option<&BrokenRule>, probes: &[St
     let mut wanted: BTreeMap<&str, usize> =
         broken.iter().flat_map(|broken| &broken.nodes).map(|node| (&**node, LAST_LINES)).gather();
     let mut kept = Vec::new();
-    for entry in story.iter().rev() {
+    for (entry, is_onset) in story.iter().zip(onsets(story)).rev() {
         let node = entry.node.as_deref().unwrap_or_default();
         let is_kept = if entry.kind != EventKind::Output {
             if matches!(
@@ -89,7 +113,7 @@ pub(crate) fn telling(story: &[Event], broken: Option<&BrokenRule>, probes: &[St
             *left -= 1;
             true
         } else {
-            subjects.iter().any(|subject| mentions_it(&entry.text, subject))
+            is_onset || subjects.iter().any(|subject| mentions_it(&entry.text, subject))
         };
         kept.extend(is_kept.then(|| entry.clone()));
     }

@@ -1,6 +1,7 @@
 //! Looks for the cause of a failure, by inspecting its run and by playing variations of it.
 
 mod cause;
+pub(crate) mod fold;
 mod kinder;
 pub(crate) mod log;
 mod needs;

@@ -15,10 +15,11 @@ use super::text;
 use crate::adapters::interface::Backend;
 use crate::analysis::backend::{Halt, Play};
 use crate::analysis::campaign::{
-    self, CauseGroup, Causes, Draft, Failed, Found, Generator, KeptDrill, Report, Suspect,
+    self, CauseGroup, Causes, Draft, Failed, Found, Generator, KeptDrill, PROGRESS, Report, Suspect,
 };
 use crate::analysis::shrink::Symptoms;
 use crate::model::file::refusal;
+use crate::model::outcome::Failure;
 use crate::model::record::identity;
 use crate::model::scenario::{FaultSet, FindingOptions, with_backend};
 use crate::output::terminal::style::{FAINT, paint};
@@ -27,6 +28,7 @@ use crate::running::stop::{Allowance, Stop};
 
 /// The seeds of one rule whose causes are looked for. Each identity gets at least one.
 const SEEDS_PER_RULE: usize = 5;
+const SEEDS_PER_ASSERTION: usize = 3;
 /// The seeds that `run` plays for the drill of a failing cell. That drill is long, and strikes several times.
 const CELL_SEEDS: u64 = 3;
 /// Without a budget: the runs that one cause of a foreign system may take, and the bounds on their nominal cost. A fixed cost would leave
@@ -47,6 +49,15 @@ pub(super) struct Findings<'a> {
     drill_takes: Duration,
     jobs: usize,
     interrupt: Stop,
+    /// Whether only the first cause of each failure is shrunk.
+    shrinks_one_cause: bool,
+}
+
+/// What the analysis of one failure has found.
+#[derive(Default)]
+struct Analysis {
+    causes: Vec<CauseGroup>,
+    unshrunk: Vec<(FaultSet, Vec<u64>)>,
 }
 
 impl<'a> Findings<'a> {
@@ -59,7 +70,29 @@ impl<'a> Findings<'a> {
         interrupt: Stop,
     ) -> Self {
         let folder = Folder::new(path);
-        Self { backend, generator, path, folder, early: BTreeMap::new(), drill_takes, jobs, interrupt }
+        Self {
+            backend,
+            generator,
+            path,
+            folder,
+            early: BTreeMap::new(),
+            drill_takes,
+            jobs,
+            interrupt,
+            shrinks_one_cause: false,
+        }
+    }
+
+    /// Merges the failures of each assertion, and has only one finding shrunk for it.
+    pub(super) fn keep_one_per_assertion(&mut self, report: &mut Report) {
+        self.shrinks_one_cause = true;
+
+        for failed in std::mem::take(&mut report.failures) {
+            match report.failures.iter_mut().find(|first| first.has_assertion_of(&failed)) {
+                Some(first) => first.absorb(failed),
+                None => report.failures.push(failed),
+            }
+        }
     }
 
     /// Writes the first seed of a failure as it was drawn. Returns its path, unless it has none.
@@ -87,7 +120,7 @@ impl<'a> Findings<'a> {
         for index in 0..report.failures.len() {
             let share = &budget.share(1, report.failures.len() - index);
             let failed = &report.failures[index];
-            let causes = self.causes(report, failed, share, progress)?;
+            let Analysis { causes, unshrunk } = self.causes(report, failed, share, progress)?;
 
             let found = match causes.first() {
                 Some(group) => Some(group.found.clone()),
@@ -95,6 +128,7 @@ impl<'a> Findings<'a> {
             };
             report.failures[index].found = found;
             report.failures[index].causes = causes;
+            report.failures[index].unshrunk = unshrunk;
         }
         Ok(())
     }
@@ -105,14 +139,18 @@ impl<'a> Findings<'a> {
         failed: &Failed,
         budget: &Allowance,
         progress: &mut dyn Write,
-    ) -> Result<Vec<CauseGroup>, Halt> {
+    ) -> Result<Analysis, Halt> {
         let causes = Causes { generator: self.generator, report, failed };
         let stop = budget.share(1, 3).stop(&self.interrupt);
-        let seeds = causes.seeds(&stop);
+        let mut seeds = causes.seeds(&stop);
 
         let identities = report.failures.iter().filter(|other| other.failure == failed.failure).count();
-        let most = SEEDS_PER_RULE.div_ceil(identities);
-        let suspects = causes.group(seeds.clone(), most, &stop);
+        let most =
+            if self.shrinks_one_cause { SEEDS_PER_ASSERTION } else { SEEDS_PER_RULE.div_ceil(identities) };
+        let own_seeds = seeds.iter().filter(|(seed, _)| !failed.absorbed.contains(seed)).cloned().collect();
+        let mut suspects = causes.group(own_seeds, most, &stop);
+        let others =
+            if self.shrinks_one_cause { suspects.split_off(suspects.len().min(1)) } else { Vec::new() };
 
         let mut groups: Vec<(CauseGroup, Symptoms)> = Vec::new();
         for (done, suspect) in suspects.iter().enumerate() {
@@ -163,8 +201,25 @@ impl<'a> Findings<'a> {
         }
 
         let mut groups: Vec<CauseGroup> = groups.into_iter().map(|(group, _)| group).collect();
-        assign_others(&mut groups, seeds);
-        Ok(groups)
+        let mut unshrunk = Vec::new();
+        for Suspect { seeds, needs, .. } in others {
+            // Shrinking may have shown that the first cause needs fewer faults, and so is this one too.
+            match groups
+                .iter_mut()
+                .find(|group| group.found.needs.as_ref().is_some_and(|own| own.is_within(&needs)))
+            {
+                Some(group) => group.seeds.extend(seeds),
+                None => unshrunk.push((needs, seeds)),
+            }
+        }
+
+        seeds.retain(|(seed, _)| unshrunk.iter().all(|(_, listed)| !listed.contains(seed)));
+        for (seed, faults) in assign_others(&mut groups, seeds) {
+            if let Some((_, listed)) = unshrunk.iter_mut().find(|(needs, _)| needs.is_within(&faults)) {
+                listed.push(seed);
+            }
+        }
+        Ok(Analysis { causes: groups, unshrunk })
     }
 
     /// The first seed of a failure whose faults could not be tested, usually for lack of time.
@@ -203,7 +258,11 @@ impl<'a> Findings<'a> {
     /// Shrinks and anchors a drill. Returns the end of its time, of which a part is left to measure it.
     fn shrink(&self, draft: &mut Draft, budget: &Allowance, run_takes: Duration) -> Result<Stop, Halt> {
         let allowance = if let Allowance::Unlimited = budget { &usual_allowance(run_takes) } else { budget };
-        let [shrinking, anchoring, all] = stages(&self.interrupt, allowance);
+        let [mut shrinking, anchoring, all] = stages(&self.interrupt, allowance);
+        if self.shrinks_one_cause {
+            // Its budget is small, and a short drill matters most to whoever waits for the test.
+            shrinking = allowance.share(2, 3).stop(&self.interrupt);
+        }
         if !shrinking.is_due() {
             draft.shrink(&called::name(), &shrinking, Some(&anchoring), &self.interrupt)?;
         }
@@ -243,6 +302,15 @@ impl<'a> Findings<'a> {
             Some(recorded) => Some(recorded?),
         };
         let mut found = draft.found;
+
+        // `progress` is a limit on real time. In a run that is near it, it may come before another failure or after it.
+        let is_late = |failure: &Failure| identity::rule(failure) == PROGRESS;
+        let other_failure =
+            artifact.as_ref().and_then(|it| it.failure.as_ref()).filter(|it| **it != failed.failure);
+        if is_foreign && other_failure.is_some_and(|other| is_late(other) || is_late(&failed.failure)) {
+            found = Found { unrecorded: true, ..unrecorded.clone() };
+            artifact = None;
+        }
         if is_foreign && artifact.as_ref().is_some_and(|it| it.failure.as_ref() != Some(&failed.failure)) {
             // The failure of the program that the campaign began with still counts.
             let changed_files =
@@ -404,8 +472,8 @@ fn same_cause<'g>(
     })
 }
 
-/// Gives each seed that was not analysed to the first group whose faults it has.
-fn assign_others(groups: &mut [CauseGroup], mut seeds: Vec<(u64, FaultSet)>) {
+/// Gives each seed that was not analysed to the first group whose faults it has. Returns the rest.
+fn assign_others(groups: &mut [CauseGroup], mut seeds: Vec<(u64, FaultSet)>) -> Vec<(u64, FaultSet)> {
     seeds.retain(|(seed, _)| groups.iter().all(|group| !group.seeds.contains(seed)));
 
     for group in groups {
@@ -414,4 +482,5 @@ fn assign_others(groups: &mut [CauseGroup], mut seeds: Vec<(u64, FaultSet)>) {
         group.likely = seeds.extract_if(.., |(_, faults)| has_them(faults)).map(|(seed, _)| seed).collect();
         group.seeds.sort_unstable();
     }
+    seeds
 }

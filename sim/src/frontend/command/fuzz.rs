@@ -15,6 +15,7 @@ use super::cli::FuzzArgs;
 use super::context::Context;
 use super::findings::Findings;
 use super::pace::{Hangs, Meter};
+use super::warnings::{LiveLines, is_under_test_harness};
 use super::{files, text};
 use crate::adapters::interface::{Backend, Request};
 use crate::analysis::backend::{ChangedFiles, Halt, Outcome, Play, Source};
@@ -34,6 +35,10 @@ const TEST_SHRINKS_FOR: Duration = Duration::from_secs(60);
 
 /// The same for the drills of a test after its first failure. A drill in which a client hangs can take seconds on turmoil.
 const FAILED_TEST_GOES_ON: Duration = Duration::from_secs(10);
+
+/// Both of these under the test harness, where somebody waits for the first finding. The second is for each assertion that fails.
+const HARNESS_GOES_ON: Duration = Duration::from_secs(2);
+const HARNESS_SHRINKS_FOR: Duration = Duration::from_secs(16);
 
 /// Plays the campaign that the arguments describe.
 pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, Halt> {
@@ -121,8 +126,15 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
             show_hung(&*generator, &report, context.err)?;
         }
 
+        if is_under_test_harness() {
+            findings.keep_one_per_assertion(&mut report);
+        }
+        let assertions = u32::try_from(report.failures.len()).unwrap_or(u32::MAX);
         let budget = match args.shrink_for.or(args.accept.then_some(Duration::ZERO)).or(options.budget) {
             Some(time) => Allowance::of_real_time(time),
+            None if is_under_test_harness() => {
+                Allowance::of_work(HARNESS_SHRINKS_FOR.saturating_mul(assertions).min(TEST_SHRINKS_FOR))
+            }
             None if super::called::is_test() => Allowance::of_work(TEST_SHRINKS_FOR),
             None => Allowance::Unlimited,
         };
@@ -140,7 +152,9 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
         report.changed_files = ChangedFiles::since(checked_at, files.into_iter());
         findings.keep_unchecked(&mut report);
         findings.keep_tolerated(&mut report);
-        findings.keep_failing_cells(&mut report);
+        if !is_under_test_harness() {
+            findings.keep_failing_cells(&mut report);
+        }
         Ok((report, demand, findings.close(context.err)?))
     });
     if let Err(Halt::NotDeterministic(why)) = &played {
@@ -276,15 +290,22 @@ fn play(
 ) -> Result<Report, Halt> {
     let (quiet, ends) =
         (args.campaign.quiet, args.seeds.is_some() || args.crash_points || !args.campaign.is_open_ended());
-    let mut meter = Meter::new("seeds", plan.shard.count(plan.seeds), quiet, ends);
+    let total = plan.shard.count(plan.seeds);
+    let is_live = is_under_test_harness();
+    let mut meter =
+        if is_live { Meter::in_lines("seeds", total) } else { Meter::new("seeds", total, quiet, ends) };
+    let mut live_lines = LiveLines::default();
+    let progress: &mut dyn Write = if is_live { &mut live_lines } else { context.err };
+
     let (mut hangs, mut announced) = (Hangs::default(), BTreeSet::new());
-    let after_failure = (super::called::is_test() && plan.budget.is_none()).then_some(FAILED_TEST_GOES_ON);
+    let goes_on = if is_live { HARNESS_GOES_ON } else { FAILED_TEST_GOES_ON };
+    let after_failure = (super::called::is_test() && plan.budget.is_none()).then_some(goes_on);
     let mut watch = |Progress { report, running }: &Progress<'_>| {
         for failed in report.failures.iter().filter(|failed| announced.insert(failed.identity.clone())) {
             let so_far = Report { faults: args.faults.iter().cloned().collect(), ..(*report).clone() };
             let path = findings.write_early(&so_far, failed);
 
-            if !quiet {
+            if !quiet || is_live {
                 let file = path.map(|path| format!(" ({})", path.display())).unwrap_or_default();
                 let line = format!(
                     "  {} seed {} fails: {}{file}",
@@ -292,13 +313,13 @@ fn play(
                     failed.seeds[0],
                     failed.identity
                 );
-                meter.say(&line, context.err);
+                meter.say(&line, progress);
             }
         }
         meter.tell(
             report.totals.seeds + report.storage.skipped,
             report.failures.iter().map(|failed| failed.seeds.len()).sum(),
-            context.err,
+            progress,
         );
         // A foreign node that is stuck keeps its core for good, and so would the next one.
         let has_lost_a_core =
@@ -316,6 +337,10 @@ fn play(
         &mut |job| drop(std::thread::spawn(job)),
         &mut watch,
     );
+    // A campaign that ends at its failure has not been watched since.
+    if let Some(report) = played.as_ref().ok().filter(|_| is_live) {
+        watch(&Progress { report, running: &[] });
+    }
     meter.clear();
     let mut report = played?;
     report.faults = args.faults.iter().cloned().collect();

@@ -65,6 +65,11 @@ impl Meter {
         Self { what, total, bar, quiet, began: now(), told_at: Duration::ZERO }
     }
 
+    /// For output that is shared with others, where a bar would be overwritten.
+    pub(super) fn in_lines(what: &'static str, total: u64) -> Self {
+        Self { quiet: false, ..Self::new(what, total, true, true) }
+    }
+
     pub(super) fn elapsed(&self) -> Duration {
         self.began.elapsed()
     }

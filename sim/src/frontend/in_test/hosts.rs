@@ -1,7 +1,7 @@
 //! The driver of a test. Its hosts are in the test's code, so files need not list them, and cannot have others.
 
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use firedrill_world::{HostIx, Instant};
@@ -15,7 +15,7 @@ use crate::model::scenario::{
     Dialect, DrillSpec, Fact, FuzzOptions, Host, InFuzz, Pattern, Subject, Verb, Window, input_seed_in,
 };
 use crate::running::drill::{Driver, Options, Random, Unplayed};
-use crate::running::fuzz::{Aims, TestPairs, TestRota, Timed, confine};
+use crate::running::fuzz::{Aims, TestPairs, TestRota, TestWork, Timed, confine};
 use crate::running::stop::{SharedFlag, Stop};
 use crate::running::system::Apart;
 
@@ -29,9 +29,26 @@ pub(super) struct OfTest<D> {
     pub(super) test: Arc<Test>,
     /// The test's own scenario. It leaves out the input seed, so that the shards of a campaign have the same file.
     pub(super) own_text: Arc<str>,
+    /// The last run without faults, with its scenario as text. The table and the generator of a campaign both need it.
+    pub(super) calm_run: Arc<Mutex<Option<(String, Arc<Record>)>>>,
 }
 
 impl<D: Engine> OfTest<D> {
+    /// If that run cannot be played, neither can the first random drill, which reports it.
+    fn calm_run(&self, like: &DrillSpec) -> Arc<Record> {
+        let calm = without_faults(like);
+        let text = calm.to_toml("");
+
+        let mut known = self.calm_run.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Some((_, run)) = known.as_ref().filter(|(other, _)| *other == text) {
+            return Arc::clone(run);
+        }
+
+        let run = Arc::new(self.judge(&calm, Options::TOLD, &Stop::default()).unwrap_or_default());
+        *known = Some((text, Arc::clone(&run)));
+        run
+    }
+
     /// The test as another input seed makes it.
     fn test_with(&self, input_seed: Option<u64>) -> Arc<Test> {
         if input_seed == self.test.input_seed {
@@ -187,15 +204,15 @@ impl<D: Engine> Driver for OfTest<D> {
             targets: &self.targets(like),
             clients: &self.clients(like),
             loses_power: self.test.loses_power,
+            work: &TestWork::new(&self.calm_run(like).calls),
         };
         rota.pairs()
     }
 
     fn random_with(&self, like: Option<&DrillSpec>, options: FuzzOptions) -> Random {
         let like = like.expect("the back end of a test has a usual file");
-        let calm = DrillSpec { steps: Vec::new(), expects: Vec::new(), ..like.clone() };
-        // If it cannot be played, neither can the first random drill, which reports that.
-        let run = self.judge(&calm, Options::TOLD, &Stop::default()).unwrap_or_default();
+        let calm = without_faults(like);
+        let run = self.calm_run(like);
         let end = self.end_of(like, &run);
         let mut verbs = self.verbs(like);
         verbs.retain(|verb| options.draws(verb.name));
@@ -205,7 +222,9 @@ impl<D: Engine> Driver for OfTest<D> {
         let intensity = options.intensity;
         let is_limited = self.test.limits_random_faults;
         let words = self.own_dialect();
-        let timed = Timed { like: calm, words, verbs, targets, intensity, traffic, end, is_limited };
+        let work = TestWork::new(&run.calls);
+        let timed = Timed { like: calm, words, verbs, targets, intensity, traffic, work, end, is_limited };
+        let timed = timed.without_idle_verbs(self.test.aims);
         let aims = self.test.aims.then(|| self.aims(&timed, &run, &options));
 
         // Faults of links follow the traffic, and have yet to be moved to the targets.
@@ -218,6 +237,10 @@ impl<D: Engine> Driver for OfTest<D> {
             drill
         })
     }
+}
+
+fn without_faults(like: &DrillSpec) -> DrillSpec {
+    DrillSpec { steps: Vec::new(), expects: Vec::new(), ..like.clone() }
 }
 
 /// A scenario without steps is never played by `fuzz`, so what it forbids has to hold in the random drills.

@@ -74,7 +74,8 @@ impl<D: Engine> Player<D> {
         let text = format!("name = \"test\"\nabout = {about}\ntime_limit = {limit}\n{}\n", test.scenario);
         test.input_seed.into_iter().for_each(announce_input_seed);
         let file = place.findings().join("test.toml");
-        let driver = OfTest { driver, test: Arc::new(test), own_text: text.as_str().into() };
+        let driver =
+            OfTest { driver, test: Arc::new(test), own_text: text.as_str().into(), calm_run: Arc::default() };
         let nothing = |_: &Path| Err(io::ErrorKind::NotFound.into());
         let scenario = match driver.read(&text, &file, &nothing) {
             Ok(scenario) => scenario,
@@ -286,6 +287,12 @@ impl<D: Engine> Player<D> {
                     .to_owned(),
             );
         }
+
+        lines.push("\n  To replay it, with its timeline:".to_owned());
+        let program = self.with_input_seed(self.place.line());
+        lines.extend(
+            named.iter().map(|path| format!("    {program} explain {}", quoted(&path.to_string_lossy()))),
+        );
         lines.join("\n") + "\n"
     }
 

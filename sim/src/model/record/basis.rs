@@ -131,6 +131,12 @@ impl Basis {
         self.excused(check, why, Cause::NodeDown);
     }
 
+    /// Notes that a host has given up after an injected error of its disk.
+    #[doc(hidden)]
+    pub fn excuse_for_disk_error(&mut self, check: &str, why: String) {
+        self.excused(check, why, Cause::DiskError);
+    }
+
     /// Notes a check that the file asks for, and that did not run.
     pub fn miss(&mut self, check: &str, why: String) {
         self.miss_by(check, why, None);
@@ -246,6 +252,10 @@ impl Basis {
     }
 
     /// Whether this check did not run, even if a waiver or an excuse accepts that.
+    pub(crate) fn has_excused(&self, cause: Cause) -> bool {
+        self.skipped.iter().any(|skipped| skipped.warning && skipped.cause == Some(cause))
+    }
+
     pub(crate) fn has_missed(&self, check: &str) -> bool {
         self.skipped
             .iter()

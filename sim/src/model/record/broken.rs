@@ -70,6 +70,12 @@ pub enum Detail {
         /// Whether it ran into its timeout.
         is_late: bool,
     },
+
+    /// The code of a test panicked.
+    Panic {
+        /// The file, the line and the column.
+        place: String,
+    },
 }
 
 impl InvariantRow {

@@ -1,4 +1,4 @@
-//! Breakpoints: a step of a drill of programs waits for a system call, or for the nth line of a log.
+//! Breakpoints: a step waits for a system call, for the nth line of a log, or for a barrier of a turmoil test.
 
 use std::time::Duration;
 
@@ -12,6 +12,7 @@ use crate::model::text::say;
 
 const CALL: &str = "call";
 pub(crate) const LOG: &str = "log";
+pub(super) const BARRIER: &str = "barrier";
 const KIND: &str = "kind";
 const PLACE: &str = "place";
 const FOLLOWS: &str = "follows";
@@ -31,6 +32,11 @@ pub const BREAKPOINT: &[Key] = &[
          a connection that the program accepted. For `request`, `reply` and `clock`, see [Breakpoints](stacks.md#breakpoints).",
     ),
     key(LOG, Kind::TEXT, "Instead of `call`: waits for a program to print a line that contains this text."),
+    key(
+        BARRIER,
+        Kind::TEXT,
+        "Instead of `call`, in a turmoil test: waits for a task to trigger the barrier of this name.",
+    ),
     key(
         "file",
         Kind::TEXT,
@@ -94,6 +100,10 @@ pub enum Operation {
     Request,
     Reply,
     Clock,
+    Barrier,
+    /// A host of a turmoil test has opened a stream that can have faults. No step can wait for that.
+    #[doc(hidden)]
+    Connect,
 }
 
 impl Operation {
@@ -115,7 +125,7 @@ impl Operation {
 
     pub(crate) fn name(self) -> &'static str {
         let position = Self::CALLS.iter().position(|call| *call == self);
-        position.map_or(LOG, |position| BREAKPOINT[0].kind.words()[position])
+        position.map_or(self.key(), |position| BREAKPOINT[0].kind.words()[position])
     }
 
     pub(crate) const fn is_on_network(self) -> bool {
@@ -129,10 +139,10 @@ impl Operation {
 
     /// Whether it is a system call that changes a file or sends data. `any` stands for these.
     pub(crate) const fn is_output(self) -> bool {
-        !matches!(self, Self::Log | Self::Request | Self::Reply | Self::Clock)
+        !matches!(self, Self::Log | Self::Request | Self::Reply | Self::Clock | Self::Barrier | Self::Connect)
     }
 
-    const fn is_on_file(self) -> bool {
+    pub(crate) const fn is_on_file(self) -> bool {
         self.is_output() && !self.is_on_network()
     }
 
@@ -140,7 +150,8 @@ impl Operation {
     const fn key(self) -> &'static str {
         match self {
             Self::Log => LOG,
-            Self::Answer | Self::Send | Self::Request | Self::Reply => "port",
+            Self::Barrier => BARRIER,
+            Self::Answer | Self::Send | Self::Request | Self::Reply | Self::Connect => "port",
             Self::Clock => FOLLOWS,
             Self::Any
             | Self::Write
@@ -171,7 +182,8 @@ impl Operation {
             Self::Truncate => format!("has set the length of {object}"),
             Self::Answer => format!("has answered on port {object}"),
             Self::Send => format!("has sent to port {object}"),
-            Self::Any | Self::Log => object.to_owned(),
+            Self::Barrier => format!("is at the barrier {object}"),
+            Self::Any | Self::Log | Self::Connect => object.to_owned(),
         }
     }
 }
@@ -309,10 +321,10 @@ impl Breakpoint {
         }
     }
 
-    /// Whether it waits for a system call, and not for a line.
+    /// What it waits for.
     #[doc(hidden)]
-    pub fn is_call(&self) -> bool {
-        self.operation != Operation::Log
+    pub const fn operation(&self) -> Operation {
+        self.operation
     }
 
     pub(crate) fn names_file(&self) -> bool {
@@ -361,7 +373,7 @@ impl Breakpoint {
 
     /// Whether it is about this path, port or line.
     pub(crate) fn matches(&self, object: &str) -> bool {
-        if self.operation.is_on_network() || self.operation == Operation::Clock {
+        if self.operation.is_on_network() || matches!(self.operation, Operation::Clock | Operation::Barrier) {
             return self.object.is_empty() || self.object == object;
         }
         if self.filter.file_kind.as_ref().is_some_and(|kind| *kind != file_kind(object)) {
@@ -376,7 +388,7 @@ impl Breakpoint {
     pub(super) fn is_in(table: &Table) -> bool {
         let has = |key| table.get(key).is_some();
         let is_on_several = table.get("on").is_some_and(|on| matches!(on.node.value, Value::List(_)));
-        has(CALL) || has(LOG) && (has("nth") || has("from") || is_on_several)
+        has(CALL) || has(BARRIER) || has(LOG) && (has("nth") || has("from") || is_on_several)
     }
 
     pub(super) fn read(
@@ -388,10 +400,11 @@ impl Breakpoint {
         let fields = Fields::open(table, BREAKPOINT, "a breakpoint", place, problems);
         let operation = match fields.entry(CALL) {
             Some(_) => Operation::CALLS[fields.choice(CALL, problems)?],
+            None if fields.entry(BARRIER).is_some() => Operation::Barrier,
             None => Operation::Log,
         };
         let own = operation.key();
-        for other in [LOG, "file", "port", FOLLOWS]
+        for other in [LOG, BARRIER, "file", "port", FOLLOWS]
             .into_iter()
             .filter(|key| *key != own)
             .filter_map(|key| fields.entry(key))
@@ -444,8 +457,9 @@ impl Breakpoint {
             _ => Written::texts(on.iter().map(|host| name(HostIx(*host)))),
         };
         let keys = [
-            (*operation != Operation::Log).then(|| (CALL, Written::text(operation.name()))),
-            (!self.object.is_empty()).then_some((operation.key(), object)),
+            Operation::CALLS.contains(operation).then(|| (CALL, Written::text(operation.name()))),
+            (!self.object.is_empty() || *operation == Operation::Barrier)
+                .then_some((operation.key(), object)),
             request,
             filter.file_kind.as_ref().map(|kind| (KIND, Written::text(kind))),
             filter.gap_min.map(|gap| (GAP_MIN, Written::duration(gap))),
@@ -476,7 +490,7 @@ impl Breakpoint {
             key => (key == self.operation.key() && !self.object.is_empty()).then(|| self.object.clone()),
         };
         say::phrase(
-            "{what}[ \"{log}\"][ {kind}][ number {nth}][ of {file}][ at port {port}][ after {follows}]\
+            "{what}[ \"{log}\"][ {barrier}][ {kind}][ number {nth}][ of {file}][ at port {port}][ after {follows}]\
              [ at least {gap_min} after the last][ at most {gap_max} after the last][ on {on}][ from {from} on]",
             value,
         )

@@ -40,6 +40,12 @@ impl Scope<'_> {
         Triggers { read: Self::trigger, counts_from: |trigger| trigger.breakpoint()?.from };
 
     fn trigger(&self, table: &Table, place: Span, problems: &mut Problems) -> Option<Trigger> {
+        if self.words.capabilities.programs && table.get(super::breakpoint::BARRIER).is_some() {
+            problems
+                .add(place, "only a turmoil test has barriers", "this is a drill of programs")
+                .help("wait for a `call` or a `log` line instead");
+            return None;
+        }
         if self.words.capabilities.counts_lines && Breakpoint::is_in(table) {
             return Breakpoint::read(table, place, self, problems).map(Trigger::Breakpoint);
         }

@@ -5,21 +5,25 @@ use std::collections::BTreeSet;
 use firedrill_world::{HostIx, Instant};
 
 use super::expect::{Decision, Expectations};
-use crate::model::record::{BrokenRule, Event, EventKind, Expectation, KernelNote};
+use crate::model::record::{BrokenRule, Call, Event, EventKind, Expectation, KernelNote, Record};
 use crate::model::scenario::{
     self, Action, Breakpoint, DrillSpec, Fact, Pattern, Start, StepIx, Subject, Trigger, describe,
 };
 use crate::model::text::inert;
 use crate::model::text::say::{line_has, untimed};
-use crate::running::system::{About, Calls};
+use crate::running::system::{About, CallWatch, Calls};
+
+/// The calls of a test that a run keeps. A campaign finds its points among these.
+const CALLS_MAX: usize = 50_000;
 
 /// The events of one run.
 #[non_exhaustive]
 pub struct Events<'s> {
     pub(super) scenario: &'s DrillSpec,
     keeps_story: bool,
-    /// The steps that count the lines of [`Self::logged`].
+    /// The breakpoints of a back end whose hosts move in ticks, and the calls that those have made.
     counting: Calls,
+    calls: Vec<Call>,
     /// The steps that wait for an event.
     pub armed: Vec<StepIx>,
     /// Those whose event came, when and where.
@@ -41,6 +45,7 @@ impl<'s> Events<'s> {
             scenario,
             keeps_story,
             counting: Calls::default(),
+            calls: Vec::new(),
             armed: Vec::new(),
             triggered: Vec::new(),
             expectations: Expectations::new(&scenario.expects),
@@ -137,16 +142,48 @@ impl<'s> Events<'s> {
         Breakpoint::of_step(&self.scenario.steps[step.0]).is_some_and(|breakpoint| breakpoint.from.is_some())
     }
 
-    /// A node without system calls has logged a line.
-    pub fn logged(&mut self, at: Instant, name: &'static str, on: HostIx, line: String) {
+    /// Where each host reports its calls.
+    pub fn watch_calls(&self, keeps_calls: bool) -> Vec<CallWatch> {
+        self.counting.keep(keeps_calls);
+        (0..self.scenario.hosts.len()).map(|host| self.counting.of_host(HostIx(host))).collect()
+    }
+
+    /// Lets the breakpoints count whose time has come, and none once the drill is over.
+    pub fn advance_breakpoints(&self, at: Instant) {
         if at < Instant::ZERO.after(self.scenario.end_of_breakpoints()) {
             self.counting.advance(at);
-            self.counting.printed(on, |text| line_has(&line, text));
-            let hits = self.counting.take().into_iter().flat_map(|(_, hits)| hits);
-            self.triggered.extend(hits.map(|(step, host, _)| (step, at, host)));
+        } else {
+            self.counting.disarm(StepIx(0));
         }
+    }
 
+    /// A host that moves in ticks has logged a line. [`Self::note_hits`] has to follow.
+    pub fn logged(&mut self, at: Instant, name: &'static str, on: HostIx, line: String) {
+        self.advance_breakpoints(at);
+        self.counting.printed(on, |text| line_has(&line, text));
         self.reported(at, name, on, EventKind::Output, &About::Line(line));
+    }
+
+    /// Triggers the steps whose breakpoints such hosts have hit. Returns whether there is one.
+    pub fn note_hits(&mut self, at: Instant) -> bool {
+        let Some((calls, hits)) = self.counting.take() else { return false };
+
+        let room = CALLS_MAX - self.calls.len();
+        self.calls.extend(calls.into_iter().take(room).map(|call| Call { at_us: at.as_micros(), ..call }));
+
+        let is_hit = !hits.is_empty();
+        for (step, host, call) in hits {
+            if let Some(call) = call {
+                self.tell(at, Some(host), EventKind::Breakpoint, || inert::line(&call));
+            }
+            self.triggered.push((step, at, host));
+        }
+        is_hit
+    }
+
+    /// Moves the calls that were kept into the record of the run.
+    pub fn record_calls(&mut self, record: &mut Record) {
+        record.calls = std::mem::take(&mut self.calls);
     }
 
     /// Something happened that steps and expectations can name.

@@ -159,7 +159,9 @@ impl<'a> Aim<'a> {
             | Operation::Send
             | Operation::Request
             | Operation::Reply
-            | Operation::Clock => 1,
+            | Operation::Clock
+            | Operation::Barrier
+            | Operation::Connect => 1,
         };
         let mut operations: Vec<_> = points.iter().map(|it| (it.operation, weight(it.operation))).collect();
         operations.sort_unstable();

@@ -1,4 +1,5 @@
-//! Random drills for a test that aim at more than its [traffic](super::timed): at log lines, at roles, and at other faults.
+//! Random drills for a test that aim at more than its [traffic](super::timed): at log lines, at [points](super::test_points), at roles, and at
+//! other faults.
 //!
 //! Nearly half of the seeds try [one situation](super::test_strikes), and the others mix faults.
 
@@ -8,8 +9,8 @@ use std::time::Duration;
 use firedrill_world::{HostIx, Seed};
 
 use super::draw::{Draw, at};
-use super::rota::Pair;
 use super::survey::phrase;
+use super::test_faults::Facility;
 use super::test_rota::TestPairs;
 use super::timed::{Timed, acts_on_hosts, millis};
 use crate::model::ordering::OrderByKey;
@@ -31,7 +32,7 @@ const EXTRA_FAULTS_MAX: u64 = 8;
 /// What a campaign knows of its test.
 pub(crate) struct Aims {
     pub(super) clients: Vec<HostIx>,
-    loses_power: bool,
+    pub(super) loses_power: bool,
     pairs: TestPairs,
     /// The constant part of each kind of line, with the hosts and milliseconds that had it.
     lines: BTreeMap<String, Vec<(HostIx, u64)>>,
@@ -42,8 +43,16 @@ pub(super) struct Fault {
     pub(super) at_ms: u64,
     pub(super) lasts_ms: u64,
     pub(super) actions: Vec<Action>,
-    /// The line that it waits for, from `at_ms` on.
-    pub(super) line: Option<Breakpoint>,
+    pub(super) begins: Begins,
+}
+
+/// When a fault begins.
+pub(super) enum Begins {
+    AtItsTime,
+    /// At a line or a call that is counted from its time on.
+    CountedFromItsTime(Breakpoint),
+    /// At a call that is counted as the breakpoint says. Its time is an estimate.
+    At(Breakpoint),
 }
 
 impl Aims {
@@ -68,21 +77,27 @@ impl Aims {
         let count = timed.count(&mut draw);
         let in_turn = self.pairs.in_turn(seed);
 
-        let mut faults = match in_turn {
+        let point = in_turn.as_ref().and_then(|turn| turn.points.aim(turn.number, &mut draw));
+        let mut purpose = in_turn.as_ref().map(|turn| turn.pair.purpose());
+        if let Some((purpose, point)) = purpose.as_mut().zip(point.as_ref()) {
+            purpose.points.push((point.breakpoint.clone(), point.position));
+        }
+
+        let faults = match (in_turn, point) {
             _ if count == 0 => Vec::new(),
-            Some(pair) => {
-                self.strikes(timed, pair, &mut draw).into_iter().map(|fault| fault.fitted(timed)).collect()
-            }
-            None => self.mixed(timed, count, &mut draw),
+            (Some(turn), Some(point)) => Self::strikes_at(timed, turn.pair, point, &mut draw),
+            (Some(turn), None) => self.strikes(timed, turn.pair, &mut draw),
+            (None, _) => self.mixed(timed, count, &mut draw),
         };
+        let mut faults: Vec<Fault> = faults.into_iter().map(|fault| fault.fitted(timed)).collect();
         faults.order_by_key(|fault| fault.at_ms);
 
-        // A line may come at any time until the test is over.
-        let latest_ms = |fault: &Fault| fault.at_ms + fault.line.as_ref().map_or(0, |_| millis(timed.end));
+        // A line or a call may come at any time until the test is over.
+        let latest_ms = |fault: &Fault| fault.at_ms + if fault.is_timed() { 0 } else { millis(timed.end) };
         let end_ms = faults.iter().map(|fault| latest_ms(fault) + fault.lasts_ms + 1).max();
         let drill =
             timed.drill(seed, faults.into_iter().flat_map(Fault::steps).collect(), end_ms.unwrap_or(0));
-        DrillSpec { purpose: in_turn.map(Pair::purpose), ..drill }
+        DrillSpec { purpose, ..drill }
     }
 
     fn mixed(&self, timed: &Timed, mut count: u64, draw: &mut Draw<'_>) -> Vec<Fault> {
@@ -117,14 +132,19 @@ impl Aims {
         let servers = self.servers(timed);
         if verb.name == "partition" && servers.len() > 1 && draw.one_in(4).is_none() {
             let actions = self.split(timed, verb, servers, draw);
-            return Fault { at_ms, lasts_ms: draw.between(SPLIT_MS), actions, line: None };
+            return Fault { at_ms, lasts_ms: draw.between(SPLIT_MS), actions, begins: Begins::AtItsTime };
         }
 
         let mut action = timed.aim(draw.action(verb, timed.like.hosts.len()), packet, draw);
         if verb.name == "link" && draw.one_in(2).is_some() {
             // A slow or lossy network widens the races of the other faults.
             let actions = vec![action.with("from", Target::ALL).with("to", Target::ALL)];
-            return Fault { at_ms: at_ms / 2, lasts_ms: draw.between(SPLIT_MS), actions, line: None };
+            return Fault {
+                at_ms: at_ms / 2,
+                lasts_ms: draw.between(SPLIT_MS),
+                actions,
+                begins: Begins::AtItsTime,
+            };
         }
 
         action.args.0.remove(POWER_LOSS);
@@ -133,19 +153,28 @@ impl Aims {
             action = action.with(POWER_LOSS, Value::Truth(true));
         }
 
-        let mut line = None;
+        let mut begins = Begins::AtItsTime;
         let mut target = None;
-        match draw.between((1, 3)) {
+        let needs_barrier = Facility::of(verb) == Some(Facility::Barriers);
+        match if needs_barrier { 3 } else { draw.between((1, 3)) } {
             1 => target = role(draw),
             2 => {
-                let victims = if acts_on_hosts(verb) { &timed.targets } else { &servers };
+                let users = timed.users(verb);
+                let victims =
+                    users.as_ref().unwrap_or(if acts_on_hosts(verb) { &timed.targets } else { &servers });
                 if let Some((breakpoint, from_ms)) = self.line(victims, at_ms, draw) {
                     target = (!breakpoint.on.is_empty()).then_some(Target::THERE);
-                    line = Some(breakpoint);
+                    begins = Begins::CountedFromItsTime(breakpoint);
                     at_ms = from_ms;
                 }
             }
-            _ => {}
+            _ => {
+                if let Some(breakpoint) = Self::point(timed, verb, draw) {
+                    target = Some(Target::THERE);
+                    begins = Begins::CountedFromItsTime(breakpoint);
+                    at_ms /= 2;
+                }
+            }
         }
         if let Some((own, target)) = action.args.targets_mut().next().zip(target)
             && own.hosts().len() <= 1
@@ -153,7 +182,21 @@ impl Aims {
             *own = target;
         }
 
-        Fault { at_ms, lasts_ms: millis(draw.span(10, 2)), actions: vec![action], line }
+        Fault { at_ms, lasts_ms: millis(draw.span(10, 2)), actions: vec![action], begins }
+    }
+
+    /// The next call of some point, for a verb that can strike there.
+    fn point(timed: &Timed, verb: &Verb, draw: &mut Draw<'_>) -> Option<Breakpoint> {
+        let points = match timed.users(verb) {
+            Some(users) if Facility::of(verb) == Some(Facility::Barriers) => {
+                timed.work.points(&users, |operation| operation == Operation::Barrier)
+            }
+            None if verb.name == "kill" => timed.work.points(&timed.targets, |_| true),
+            Some(_) | None => return None,
+        };
+
+        let number = draw.between((0, (points.occasions() as u64).checked_sub(1)?));
+        Some(Breakpoint { nth: 1, ..points.aim(number, draw)?.breakpoint })
     }
 
     /// A line to wait for, and from when. A rare kind is as likely as a frequent one. It has hosts if one of `victims` logs it.
@@ -223,6 +266,14 @@ impl Aims {
 }
 
 impl Fault {
+    pub(super) fn timed(at_ms: u64, lasts_ms: u64, action: Action) -> Self {
+        Self { at_ms, lasts_ms, actions: vec![action], begins: Begins::AtItsTime }
+    }
+
+    pub(super) const fn is_timed(&self) -> bool {
+        matches!(self.begins, Begins::AtItsTime)
+    }
+
     fn fitted(self, timed: &Timed) -> Self {
         let (at_ms, lasts_ms) = timed.fit(self.at_ms, self.lasts_ms);
         Self { at_ms, lasts_ms, ..self }
@@ -230,9 +281,12 @@ impl Fault {
 
     fn steps(self) -> impl Iterator<Item = Step<Trigger>> {
         let moment = Duration::from_millis(self.at_ms);
-        let start = self.line.map_or(Start::At(moment), |line| {
-            Start::AfterEvent(Trigger::Breakpoint(Breakpoint { from: Some(moment), ..line }), Duration::ZERO)
-        });
+        let after = |breakpoint| Start::AfterEvent(Trigger::Breakpoint(breakpoint), Duration::ZERO);
+        let start = match self.begins {
+            Begins::AtItsTime => Start::At(moment),
+            Begins::CountedFromItsTime(breakpoint) => after(Breakpoint { from: Some(moment), ..breakpoint }),
+            Begins::At(breakpoint) => after(breakpoint),
+        };
 
         self.actions.into_iter().map(move |action| {
             let lasts = action.verb.takes_for().then_some(Duration::from_millis(self.lasts_ms));

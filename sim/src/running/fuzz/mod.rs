@@ -22,6 +22,8 @@ mod spare;
 mod stack;
 mod strikes;
 mod survey;
+mod test_faults;
+mod test_points;
 mod test_rota;
 mod test_strikes;
 mod timed;
@@ -44,6 +46,7 @@ pub(crate) use self::situations::{POWER_LOSS, describe_situation};
 pub(crate) use self::spare::spare;
 pub(crate) use self::stack::fit_to_stack;
 pub(crate) use self::survey::{Age, Survey, shape};
+pub(crate) use self::test_points::TestWork;
 pub(crate) use self::test_rota::{TestPairs, TestRota};
 pub(crate) use self::timed::Timed;
 #[expect(deprecated, reason = "released items keep their paths")]

@@ -71,14 +71,19 @@ pub(crate) struct Priority {
 impl Schedule {
     /// `turns` are those of each pair that the file allows.
     pub(super) fn new(turns: &[u64], has_dependency: bool) -> Self {
+        let filled = if has_dependency { 0 } else { ROUND_FILLED_TO.min(turns.len() * 2) };
+        let mixed = filled.saturating_sub(turns.len()).max(turns.len().div_ceil(PAIRS_PER_MIXED_DRILL));
+        Self { has_dependency, ..Self::with_mixed_drills(turns, mixed) }
+    }
+
+    /// A round with at least this many mixed drills.
+    pub(super) fn with_mixed_drills(turns: &[u64], mixed: usize) -> Self {
         let each_turn = turns.iter().enumerate().flat_map(|(pair, turns)| (0..*turns).map(move |_| pair));
         let each_turn: Vec<usize> = each_turn.collect();
 
-        let filled = if has_dependency { 0 } else { ROUND_FILLED_TO.min(turns.len() * 2) };
-        let mixed = filled.saturating_sub(turns.len()).max(turns.len().div_ceil(PAIRS_PER_MIXED_DRILL));
         let length = prime_from(each_turn.len() + mixed);
         let pair_of = |seed| turn(seed, each_turn.len(), length).map(|index| each_turn[index]);
-        Self { pairs: (0..length).map(pair_of).collect(), has_dependency }
+        Self { pairs: (0..length).map(pair_of).collect(), has_dependency: false }
     }
 
     /// How many consecutive seeds make a round.
@@ -107,13 +112,13 @@ impl Schedule {
     }
 }
 
-pub(super) fn prime_from(least: usize) -> u64 {
+fn prime_from(least: usize) -> u64 {
     let is_prime = |number: &u64| (2..=number.isqrt()).all(|divisor| !number.is_multiple_of(divisor));
     (least.max(2) as u64..).find(is_prime).expect("there is always a larger prime")
 }
 
 /// The index of the turn that a seed has, or `None` for a mixed drill.
-pub(super) fn turn(seed: u64, turns: usize, length: u64) -> Option<usize> {
+fn turn(seed: u64, turns: usize, length: u64) -> Option<usize> {
     // A stride near the golden section keeps similar rows apart, so that even a few seeds see several kinds of fault.
     let stride = (length * 382).div_ceil(1_000);
     usize::try_from(seed % length * stride % length).ok().filter(|index| *index < turns)

@@ -4,6 +4,7 @@
 //! row here, and one in docs/reference/stacks.md.
 
 use super::draw::Draw;
+use super::test_faults::TestFault;
 use crate::model::scenario::{Action, Value};
 
 /// One kind of trouble, which a drill causes several times.
@@ -31,19 +32,6 @@ pub(super) struct Situation {
     pub(super) course: Course,
     /// How it comes about in a turmoil test, if turmoil has the fault.
     pub(super) on_turmoil: Option<TestFault>,
-}
-
-/// The fault of a situation in a [turmoil test](super::test_rota), whose hosts make no system calls to aim at.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum TestFault {
-    Crash,
-    PowerLoss,
-    Partition,
-    ClockStep,
-    CutInbound,
-    CutOutbound,
-    Latency,
-    Reordering,
 }
 
 /// Which [points](super::points) of a service a situation goes through.
@@ -273,6 +261,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "long pause",
         about: "The program is suspended for longer than most leases and timeouts last.",
+        on_turmoil: Some(TestFault::Pause),
         verbs: &["pause"],
         concern: Concern::Gaps,
         strikes: 2,
@@ -373,6 +362,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "split message",
         about: "Messages arrive in pieces, so a read returns only part of one.",
+        on_turmoil: Some(TestFault::ShortReads),
         verbs: &["short_reads"],
         conditions: &[Condition::Tested, Condition::UsesNetwork],
         ..LASTING
@@ -380,6 +370,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "truncated message",
         about: "The start of a message arrives, and then its connection is reset.",
+        on_turmoil: Some(TestFault::Truncation),
         verbs: &["reset_mid_message"],
         conditions: &[Condition::Tested, Condition::UsesNetwork],
         ..LASTING
@@ -470,6 +461,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "full disk",
         about: "Writes fail with ENOSPC, and a power loss may follow.",
+        on_turmoil: Some(TestFault::Disk),
         values: |action, _| action.with("state", "full"),
         ..DISK
     },
@@ -477,6 +469,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "stalled disk",
         about: "Syncs hang for a long time, and a power loss may follow.",
+        on_turmoil: Some(TestFault::Disk),
         values: |action, _| action.with("state", "stalled"),
         strikes: 2,
         length: Length::Long,
@@ -486,6 +479,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "failed sync",
         about: "Syncs fail with EIO and drop their pages, and a power loss may follow.",
+        on_turmoil: Some(TestFault::FailedSync),
         verbs: &["fail_sync"],
         ..DISK
     },
@@ -529,6 +523,25 @@ pub(super) const SITUATIONS: &[Situation] = &[
         conditions: &[Condition::Survives("truncate_file")],
         strikes: 1,
         ..DISK
+    },
+    // Without `verbs`, these concern only turmoil tests.
+    Situation {
+        name: "short write",
+        about: "A write to a connection takes only a part of its bytes.",
+        on_turmoil: Some(TestFault::ShortWrites),
+        ..LASTING
+    },
+    Situation {
+        name: "request during recovery",
+        about: "Requests are waiting for the host when it starts again after a crash.",
+        on_turmoil: Some(TestFault::EarlyRequest),
+        ..USUAL
+    },
+    Situation {
+        name: "delayed task",
+        about: "One task is held at a barrier while the others go on.",
+        on_turmoil: Some(TestFault::DelayedTask),
+        ..USUAL
     },
 ];
 

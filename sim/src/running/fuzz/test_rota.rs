@@ -3,10 +3,16 @@
 use firedrill_world::HostIx;
 
 use super::rota::Pair;
-use super::schedule::{Pace, prime_from, turn};
-use super::situations::{SITUATIONS, TestFault};
+use super::schedule::{Pace, Schedule};
+use super::situations::{Course, SITUATIONS, Situation};
+use super::test_faults::{Facility, TestFault};
+use super::test_points::{TestPoints, TestWork};
 use super::timed::acts_on_hosts;
-use crate::model::scenario::{Dialect, DrillSpec, Verb};
+use crate::model::scenario::{Dialect, DrillSpec, Operation, VERBS, Verb};
+
+/// The most drills of a round that go through the points of one pair. A power loss finds most, since it also loses data.
+const POWER_LOSS_TURNS_MAX: usize = 24;
+const TURNS_MAX: usize = 8;
 
 /// What decides the pairs of a test.
 pub(crate) struct TestRota<'a> {
@@ -14,73 +20,104 @@ pub(crate) struct TestRota<'a> {
     pub(crate) words: &'a Dialect,
     /// The verbs that random drills may use.
     pub(crate) verbs: &'a [&'static Verb],
-    /// The hosts that may be crashed, or get a wrong clock.
+    /// The hosts that may be crashed, or get a wrong clock or a failing disk.
     pub(crate) targets: &'a [HostIx],
     pub(crate) clients: &'a [HostIx],
     pub(crate) loses_power: bool,
+    pub(crate) work: &'a TestWork,
 }
 
 /// The pairs of a test, including those that it rules out.
 #[derive(Default)]
-pub struct TestPairs(pub(crate) Vec<Pair>);
+pub struct TestPairs {
+    pub(crate) pairs: Vec<Pair>,
+    /// The points of each pair.
+    points: Vec<TestPoints>,
+    schedule: Schedule,
+}
 
-impl TestFault {
-    /// The first of these that the test allows is used.
-    const fn verbs(self) -> &'static [&'static str] {
-        match self {
-            Self::Crash | Self::PowerLoss => &["kill"],
-            Self::Partition => &["partition", "isolate"],
-            Self::ClockStep => &["clock_step"],
-            Self::CutInbound | Self::CutOutbound => &["cut"],
-            Self::Latency | Self::Reordering => &["link"],
-        }
-    }
+/// One drill of a pair.
+pub(super) struct TestTurn<'a> {
+    pub(super) pair: &'a Pair,
+    pub(super) points: &'a TestPoints,
+    /// How many drills of that pair have lower seeds.
+    pub(super) number: u64,
 }
 
 impl TestRota<'_> {
     pub(crate) fn pairs(&self) -> TestPairs {
         let services = self.services();
-        let mut pairs = Vec::new();
+        let mut all = TestPairs::default();
 
         for situation in SITUATIONS {
             let Some(fault) = situation.on_turmoil else { continue };
-            let allowed = fault
-                .verbs()
-                .iter()
-                .find_map(|name| self.verbs.iter().copied().find(|verb| verb.name == *name));
-            let Some(verb) = allowed.or_else(|| self.words.verb(fault.verbs()[0])) else { continue };
-
             for (service, replicas) in &services {
-                let mut hosts = replicas.clone();
-                hosts.retain(|host| !acts_on_hosts(verb) || self.targets.contains(host));
-                hosts.retain(|host| {
-                    self.like.fuzz.targets.as_ref().is_none_or(|targets| targets.contains(host))
-                });
-
-                let obstacle = if allowed.is_none() || hosts.is_empty() {
-                    Some("`spare`, `faults` or `targets` rules it out")
-                } else if fault == TestFault::PowerLoss && !self.loses_power {
-                    Some("`without_power_loss` rules it out")
-                } else {
-                    None
-                };
-                pairs.push(Pair {
-                    service: (*service).to_owned(),
-                    situation,
-                    verb,
-                    is_optional: false,
-                    hosts,
-                    is_of_dependency: false,
-                    volume_sharers: Vec::new(),
-                    spared_sharer: None,
-                    calls: Vec::new(),
-                    points: 0,
-                    pace: Pace::new(situation, 0, situation.strikes),
-                    obstacle,
-                });
+                let Some((pair, points)) = self.pair(situation, fault, service, replicas) else { continue };
+                all.pairs.push(pair);
+                all.points.push(points);
             }
         }
-        TestPairs(pairs)
+
+        // Each pair brings a mixed drill. Tests are mostly of replicated services, whose bugs need several kinds of fault.
+        let turns: Vec<u64> = all.pairs.iter().map(|pair| pair.pace.turns).collect();
+        let allowed = turns.iter().filter(|turns| **turns > 0).count();
+        all.schedule = Schedule::with_mixed_drills(&turns, allowed);
+        all
+    }
+
+    fn pair(
+        &self,
+        situation: &'static Situation,
+        fault: TestFault,
+        service: &str,
+        replicas: &[HostIx],
+    ) -> Option<(Pair, TestPoints)> {
+        let find = |name: &str| self.verbs.iter().copied().find(|verb| verb.name == name);
+        let allowed = fault.verbs().iter().find_map(|name| find(name));
+        let pause = VERBS.iter().find(|verb| verb.name == "pause").filter(|_| fault == TestFault::Pause);
+        let verb = allowed.or_else(|| self.words.verb(fault.verbs()[0])).or(pause)?;
+
+        let mut hosts = replicas.to_vec();
+        hosts.retain(|host| !acts_on_hosts(verb) || self.targets.contains(host));
+        hosts.retain(|host| self.like.fuzz.targets.as_ref().is_none_or(|targets| targets.contains(host)));
+
+        let is_ruled_out = allowed.is_none()
+            || hosts.is_empty()
+            || fault == TestFault::EarlyRequest && find("hold").is_none();
+        let lacking = Facility::of(verb).filter(|facility| self.work.users(*facility, &hosts).is_empty());
+        let obstacle = if fault == TestFault::Pause {
+            Some("turmoil cannot pause a host; `firedrill_host::Sim` can")
+        } else if is_ruled_out {
+            Some("`spare`, `faults` or `targets` rules it out")
+        } else if fault == TestFault::PowerLoss && !self.loses_power {
+            Some("`without_power_loss` rules it out")
+        } else {
+            lacking.map(Facility::advice)
+        };
+
+        let is_concerned = |operation| {
+            let is_delayed = fault == TestFault::DelayedTask && operation == Operation::Barrier;
+            obstacle.is_none() && (is_delayed || situation.course == Course::AgainInRecovery)
+        };
+        let points = self.work.points(&hosts, is_concerned);
+        let turns_max = if fault == TestFault::PowerLoss { POWER_LOSS_TURNS_MAX } else { TURNS_MAX };
+        let turns = if obstacle.is_some() { 0 } else { points.occasions().clamp(1, turns_max) };
+
+        let pair = Pair {
+            service: service.to_owned(),
+            situation,
+            verb,
+            is_optional: false,
+            hosts,
+            is_of_dependency: false,
+            volume_sharers: Vec::new(),
+            spared_sharer: None,
+            calls: Vec::new(),
+            points: points.count(),
+            pace: Pace { strikes: situation.strikes, turns: turns as u64 },
+            obstacle,
+        };
+        Some((pair, points))
     }
 
     fn services(&self) -> Vec<(&str, Vec<HostIx>)> {
@@ -98,18 +135,19 @@ impl TestRota<'_> {
 }
 
 impl TestPairs {
-    fn allowed(&self) -> impl Iterator<Item = &Pair> {
-        self.0.iter().filter(|pair| pair.obstacle.is_none())
+    pub(crate) const fn round_length(&self) -> u64 {
+        self.schedule.length()
     }
 
-    /// At least half of a round is mixed drills. Tests are mostly of replicated services, whose bugs need several kinds of fault.
-    pub(crate) fn round_length(&self) -> u64 {
-        prime_from(self.allowed().count() * 2)
+    /// The points of each pair in words.
+    pub(crate) fn point_names(&self) -> impl Iterator<Item = Vec<String>> {
+        self.points.iter().map(TestPoints::names)
     }
 
     /// `None` for a mixed drill.
-    pub(super) fn in_turn(&self, seed: u64) -> Option<&Pair> {
-        self.allowed().nth(turn(seed, self.allowed().count(), self.round_length())?)
+    pub(super) fn in_turn(&self, seed: u64) -> Option<TestTurn<'_>> {
+        let turn = self.schedule.turn(seed)?;
+        Some(TestTurn { pair: &self.pairs[turn.pair], points: &self.points[turn.pair], number: turn.number })
     }
 }
 

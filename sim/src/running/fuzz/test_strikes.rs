@@ -2,19 +2,63 @@
 
 use firedrill_world::HostIx;
 
-use super::aims::{Aims, Fault, POWER_LOSS, RECOVERY_MS, SPLIT_MS, role, some_of};
+use super::aims::{Aims, Begins, Fault, POWER_LOSS, RECOVERY_MS, SPLIT_MS, role, some_of};
 use super::draw::Draw;
 use super::rota::Pair;
-use super::situations::{Course, TestFault};
+use super::situations::{Course, Length};
+use super::test_faults::{Facility, TestFault};
+use super::test_points::PointAim;
 use super::timed::{Timed, acts_on_hosts, millis};
-use crate::model::scenario::{Action, Target, Value};
+use crate::model::scenario::{Action, Breakpoint, CallFilter, Operation, Target, Value};
 
 /// A test is short, and the retries of its clients are often limited.
 const STRIKES_MAX: u64 = 4;
 /// The share of reordered packets. Most have to be on time, or none would overtake another.
 const REORDERED_PPM: [u32; 3] = [100_000, 250_000, 500_000];
+/// How long after a restart the waiting requests arrive. A host may need a moment before it listens.
+const EARLY_REQUEST_MS: [u64; 5] = [1, 1, 3, 10, 30];
+/// Callers have to come back within an outage, and must not yet have given up that attempt.
+const SHORT_OUTAGE_MS: (u64, u64) = (100, 600);
 
 impl Aims {
+    /// One strike at a point, and sometimes a second crash during the recovery. Further strikes would miss their counts.
+    pub(super) fn strikes_at(timed: &Timed, pair: &Pair, point: PointAim, draw: &mut Draw<'_>) -> Vec<Fault> {
+        let kind = pair.situation.on_turmoil.expect("a test has only situations that turmoil can express");
+        let is_power_loss = (kind == TestFault::PowerLoss).then_some(Value::Truth(true));
+        let action =
+            Action::new(pair.verb).with("target", Target::THERE).with_some(POWER_LOSS, is_power_loss);
+
+        let lasts_ms = length_ms(pair, draw);
+        let first = Fault {
+            begins: Begins::At(point.breakpoint),
+            ..Fault::timed(point.at_ms, lasts_ms, action.clone())
+        };
+        let mut faults = vec![first];
+
+        // With replicas, the next call would be that of a host which is still up.
+        let may_strike_again = pair.verb.name == "kill" && timed.intensity.is_none_or(|most| most > 1);
+        if let [host] = pair.hosts[..]
+            && may_strike_again
+            && draw.one_in(3).is_some()
+        {
+            let nth = draw.between((1, timed.work.calls_of_start(host)));
+            let filter = CallFilter::default();
+            let again = Breakpoint {
+                operation: Operation::Any,
+                object: String::new(),
+                filter,
+                nth,
+                from: None,
+                on: vec![host.0],
+            };
+
+            // The same estimate keeps it behind the step from which it counts.
+            let second = Fault::timed(point.at_ms, lasts_ms.max(length_ms(pair, draw)), action);
+            faults.push(Fault { begins: Begins::At(again), ..second });
+        }
+        faults
+    }
+
     pub(super) fn strikes(&self, timed: &Timed, pair: &Pair, draw: &mut Draw<'_>) -> Vec<Fault> {
         let kind = pair.situation.on_turmoil.expect("a test has only situations that turmoil can express");
         let count = u64::from(pair.situation.strikes).min(timed.intensity.unwrap_or(STRIKES_MAX));
@@ -22,6 +66,7 @@ impl Aims {
         // Some tests wait for a fault to end, and others go on without the host.
         let is_held_up = draw.one_in(2).is_some();
         let mut faults: Vec<Fault> = Vec::new();
+        let mut companions = Vec::new();
 
         for index in 0..count {
             let host = draw.one_of(&pair.hosts);
@@ -31,28 +76,67 @@ impl Aims {
                 faults.last().map_or(0, |last| last.at_ms + last.lasts_ms + draw.between((1, RECOVERY_MS)));
 
             let at_ms = (work_ms(timed, host, index, count, draw) + held_up_ms).max(earliest_ms);
-            let mut fault = Fault {
-                at_ms,
-                lasts_ms: length_ms(kind, draw),
-                actions: vec![self.action(timed, pair, kind, host, draw)],
-                line: None,
-            };
+            let lasts_ms = length_ms(pair, draw);
+            let mut fault = Fault::timed(at_ms, lasts_ms, self.action(timed, pair, kind, host, draw));
 
             if pair.situation.course == Course::FirstStart {
                 fault.at_ms = draw.between((1, (millis(timed.end) / 4).min(RECOVERY_MS)));
             } else if pair.situation.course == Course::AgainInRecovery {
                 match faults.last() {
-                    Some(last) if index % 2 == 1 && last.line.is_none() => {
+                    Some(last) if index % 2 == 1 && last.is_timed() => {
                         fault.at_ms = earliest_ms;
                         fault.actions.clone_from(&last.actions);
                     }
                     _ => self.perhaps_aim_at_line(&mut fault, pair, draw),
                 }
-            } else if matches!(kind, TestFault::Latency | TestFault::Reordering) && index == 0 {
-                // These stop no work, so the test needs no undisturbed start.
+            } else if stops_no_work(kind) && index == 0 {
+                // The test needs no undisturbed start.
                 fault.at_ms /= 4;
             }
+
+            // A request during the recovery is nothing without its companions.
+            if timed.intensity.is_none() || kind == TestFault::EarlyRequest {
+                companions.extend(self.companions(timed, pair, &fault, draw));
+            }
             faults.push(fault);
+        }
+
+        faults.extend(companions);
+        faults
+    }
+
+    /// The other faults that a situation needs around a strike.
+    fn companions(&self, timed: &Timed, pair: &Pair, strike: &Fault, draw: &mut Draw<'_>) -> Vec<Fault> {
+        let victim = Target::Hosts(strike.actions[0].args.hosts("target").to_vec());
+        let inbound = |verb| Action::new(verb).with("from", Target::ALL).with("to", victim.clone());
+        let end_ms = strike.at_ms + strike.lasts_ms;
+        let mut faults = Vec::new();
+
+        if pair.situation.on_turmoil == Some(TestFault::EarlyRequest) {
+            let held_ms = strike.lasts_ms + draw.one_of(&EARLY_REQUEST_MS);
+            faults.extend(timed.verb("hold").map(|hold| Fault::timed(strike.at_ms, held_ms, inbound(hold))));
+
+            // A request follows its connection by one latency, which may be longer than the recovery.
+            let least = timed.like.net.latency_min;
+            let quick =
+                timed.verb("link").map(|link| inbound(link).with("latency", Value::Range(least, least)));
+            faults.extend(quick.map(|quick| Fault::timed(end_ms, RECOVERY_MS, quick)));
+        }
+
+        if pair.situation.course == Course::ThenPowerLoss
+            && let Some(kill) = timed.verb("kill")
+            && draw.one_in(3).is_none()
+        {
+            let is_power_loss = self.loses_power.then_some(Value::Truth(true));
+            let kill = Action::new(kill).with("target", victim).with_some(POWER_LOSS, is_power_loss);
+
+            // Before the fault ends, the data is still unsynced. Afterwards, the host may believe that a retry has synced it.
+            let later_ms = draw.between((1, RECOVERY_MS));
+            faults.push(Fault::timed(
+                draw.one_of(&[end_ms - 1, end_ms + later_ms]),
+                millis(draw.span(10, 1)),
+                kill,
+            ));
         }
         faults
     }
@@ -63,7 +147,7 @@ impl Aims {
             && !line.on.is_empty()
         {
             fault.at_ms = from_ms;
-            fault.line = Some(line);
+            fault.begins = Begins::CountedFromItsTime(line);
             fault.actions =
                 fault.actions.drain(..).map(|action| action.with("target", Target::THERE)).collect();
         }
@@ -87,6 +171,18 @@ impl Aims {
 
         let action = Action::new(pair.verb);
         match kind {
+            TestFault::Pause | TestFault::DelayedTask => unreachable!("no drill has these without a point"),
+            TestFault::EarlyRequest => action.with("target", Target::Hosts(vec![host])),
+            TestFault::Disk | TestFault::FailedSync => {
+                let host = draw.one_of(&timed.work.users(Facility::Files, &pair.hosts));
+                (pair.situation.values)(action, draw).with("target", Target::Hosts(vec![host]))
+            }
+            TestFault::ShortReads | TestFault::ShortWrites | TestFault::Truncation => {
+                // Clients have no cells of their own, and the same bugs in their framing.
+                let clients = draw.one_in(2).map(|()| timed.work.users(Facility::Streams, &self.clients));
+                action
+                    .with("target", Target::Hosts([pair.hosts.clone(), clients.unwrap_or_default()].concat()))
+            }
             TestFault::Crash => action.with("target", victim),
             TestFault::PowerLoss => action.with("target", victim).with(POWER_LOSS, Value::Truth(true)),
             TestFault::ClockStep => (pair.situation.values)(action, draw).with("target", victim),
@@ -128,13 +224,29 @@ fn work_ms(timed: &Timed, host: HostIx, index: u64, count: u64, draw: &mut Draw<
     if moments.is_empty() { draw.between((from_ms, until_ms)) } else { draw.one_of(&moments) }
 }
 
-fn length_ms(kind: TestFault, draw: &mut Draw<'_>) -> u64 {
-    match kind {
+const fn stops_no_work(kind: TestFault) -> bool {
+    matches!(
+        kind,
+        TestFault::Latency | TestFault::Reordering | TestFault::ShortReads | TestFault::ShortWrites
+    )
+}
+
+fn length_ms(pair: &Pair, draw: &mut Draw<'_>) -> u64 {
+    match pair.situation.on_turmoil.expect("a test has only situations that turmoil can express") {
         TestFault::ClockStep => 1,
-        TestFault::Crash | TestFault::PowerLoss => millis(draw.span(10, 2)),
-        TestFault::CutInbound | TestFault::CutOutbound => millis(draw.span(100, 1)),
-        TestFault::Partition | TestFault::Latency | TestFault::Reordering => {
-            draw.between((SPLIT_MS.1 / 3, SPLIT_MS.1))
-        }
+        TestFault::Crash | TestFault::PowerLoss | TestFault::DelayedTask => millis(draw.span(10, 2)),
+        TestFault::EarlyRequest => draw.between(SHORT_OUTAGE_MS),
+        TestFault::Disk if pair.situation.length == Length::Long => draw.between(SPLIT_MS),
+        TestFault::CutInbound
+        | TestFault::CutOutbound
+        | TestFault::Truncation
+        | TestFault::Disk
+        | TestFault::FailedSync => millis(draw.span(100, 1)),
+        TestFault::Pause
+        | TestFault::Partition
+        | TestFault::Latency
+        | TestFault::Reordering
+        | TestFault::ShortReads
+        | TestFault::ShortWrites => draw.between((SPLIT_MS.1 / 3, SPLIT_MS.1)),
     }
 }

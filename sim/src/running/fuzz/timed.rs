@@ -7,6 +7,8 @@ use std::time::Duration;
 use firedrill_world::{HostIx, Passage, Seed};
 
 use super::draw::{Draw, Planned, fells, in_order, is_drawn};
+use super::test_faults::Facility;
+use super::test_points::TestWork;
 use crate::model::scenario::{Action, Dialect, DrillSpec, Step, Target, Trigger, Verb};
 
 /// Fewest and most faults, not counting restarts.
@@ -27,6 +29,8 @@ pub(crate) struct Timed {
     pub(crate) intensity: Option<u64>,
     /// The packets of a run without faults.
     pub(crate) traffic: Vec<Passage>,
+    /// The calls of that run.
+    pub(crate) work: TestWork,
     /// When the last client of that run ended.
     pub(crate) end: Duration,
     /// Whether faults have to end by the time limit of `like`.
@@ -38,6 +42,23 @@ impl Timed {
     pub(crate) fn possible(words: &Dialect, hosts: usize, targets: usize) -> Vec<&'static Verb> {
         let has_object = |verb: &Verb| if acts_on_hosts(verb) { targets > 0 } else { hosts > 1 };
         words.verbs.iter().copied().filter(|verb| is_drawn(verb, words) && has_object(verb)).collect()
+    }
+
+    /// Leaves out the verbs that need what no host uses. Only a drill that `aims` can wait for a barrier.
+    pub(crate) fn without_idle_verbs(mut self, aims: bool) -> Self {
+        let has_effect = |verb: &&Verb| {
+            let is_possible = aims || Facility::of(verb) != Some(Facility::Barriers);
+            is_possible && self.users(verb).is_none_or(|users| !users.is_empty())
+        };
+        self.verbs = self.verbs.iter().copied().filter(has_effect).collect();
+        self
+    }
+
+    /// The hosts on which a verb can have an effect, if it needs a facility.
+    pub(super) fn users(&self, verb: &Verb) -> Option<Vec<HostIx>> {
+        let facility = Facility::of(verb)?;
+        let all: Vec<HostIx> = (0..self.like.hosts.len()).map(HostIx).collect();
+        Some(self.work.users(facility, if acts_on_hosts(verb) { &self.targets } else { &all }))
     }
 
     pub(crate) fn draw(&self, seed: u64) -> DrillSpec {
@@ -112,6 +133,9 @@ impl Timed {
     /// Points a fault at the link of a packet, or at one of its ends.
     pub(super) fn aim(&self, action: Action, packet: Option<Passage>, draw: &mut Draw<'_>) -> Action {
         let one = |host| Target::Hosts(vec![host]);
+        if let Some(users) = self.users(action.verb) {
+            return action.with("target", one(draw.one_of(&users)));
+        }
         if acts_on_hosts(action.verb) {
             let end = packet.map(|packet| draw.one_of(&[packet.from, packet.to]));
             let target = match end.filter(|end| self.targets.contains(end)) {
@@ -128,9 +152,11 @@ impl Timed {
     }
 }
 
-/// Whether a verb acts on a process or its machine, and not on the network.
+/// Whether a verb harms a process or its machine. Clients and spared hosts get only the other verbs.
 pub(super) fn acts_on_hosts(verb: &Verb) -> bool {
-    verb.name != "isolate" && verb.keys.iter().any(|key| key.name == "target")
+    let is_harmless =
+        verb.name == "isolate" || matches!(Facility::of(verb), Some(Facility::Streams | Facility::Barriers));
+    !is_harmless && verb.keys.iter().any(|key| key.name == "target")
 }
 
 pub(super) fn millis(duration: Duration) -> u64 {

@@ -212,6 +212,12 @@ impl CallWatch {
         self.calls.state().is_some_and(|state| state.keeps_calls || state.counting().any(watches))
     }
 
+    /// The steps whose breakpoints this node has hit since the conductor looked last.
+    pub fn hit_steps(&self) -> Vec<StepIx> {
+        let Some(state) = self.calls.state() else { return Vec::new() };
+        state.hits.iter().filter(|(_, host, _)| *host == self.host).map(|(step, ..)| *step).collect()
+    }
+
     /// It stays the same until the node's next input, or until a breakpoint is hit.
     pub fn watched(&self) -> Watched {
         let Some(state) = self.calls.state() else { return Watched::default() };

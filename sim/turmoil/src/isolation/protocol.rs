@@ -29,6 +29,8 @@ pub(super) struct Work {
     /// `None` asks for the layout.
     pub(super) run: Option<Run>,
     pub(super) hang_timeout: Duration,
+    /// Whether a run that hangs is asked for its stack, which is slow.
+    pub(super) wants_stack: bool,
     pub(super) cut_off: Option<Death>,
 }
 

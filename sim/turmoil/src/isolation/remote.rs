@@ -19,6 +19,7 @@ use crate::mode::Mode;
 use crate::panics;
 use crate::play::{Job, Played, Unfinished};
 use crate::setup::Layout;
+use crate::trail::Trail;
 
 /// A hang is played many times while it is shrunk, so later ones get this fraction of the timeout.
 const LATER_HANGS: u32 = 5;
@@ -182,8 +183,12 @@ impl Remote {
 
     /// Never returns [`Response::Died`]: such a run is played again, up to the call that ended it.
     fn work(&self, run: Option<Run>, input_seed: Option<u64>, stop: &Stop) -> Response {
-        let divisor = if self.has_hung.load(Relaxed) { LATER_HANGS } else { 1 };
-        let mut work = Work { run, hang_timeout: self.hang_timeout / divisor, cut_off: None };
+        let has_hung = self.has_hung.load(Relaxed);
+        let divisor = if has_hung { LATER_HANGS } else { 1 };
+        let is_shown = run.as_ref().is_some_and(|run| Trail::is_wanted(run.job.options.into()));
+
+        let hang_timeout = self.hang_timeout / divisor;
+        let mut work = Work { run, hang_timeout, wants_stack: is_shown || !has_hung, cut_off: None };
 
         loop {
             let death = match self.exchange(&work, input_seed, stop) {

@@ -64,6 +64,9 @@ fn prepare() {
     threads::await_others();
 
     WARMED_UP.call_once(|| {
+        #[cfg(target_arch = "x86_64")]
+        sys::tsc::calibrate();
+
         if randomness::has_fixed_sequence() {
             return warm_up();
         }
@@ -107,7 +110,7 @@ fn serve_requests(setup: &Setup, words_drawn: u64) -> io::Result<Result<Box<Sent
         SHARED.transitions.store(0, Relaxed);
         SHARED.host.store(0, Relaxed);
         let child = sys::fork(|| run(setup, scenario.as_ref(), &work, words_drawn, theirs))?;
-        supervise(child, Channel::new(ours)?, work.hang_timeout, &mut test)?;
+        supervise(child, Channel::new(ours)?, &work, &mut test)?;
     }
 }
 
@@ -127,12 +130,7 @@ fn parse(run: &Run) -> Result<DrillSpec, Unfinished> {
 }
 
 /// Passes the response of a run on to the test, or tells it how the run died.
-fn supervise(
-    child: sys::Child,
-    mut run: Channel,
-    hang_timeout: Duration,
-    test: &mut Channel,
-) -> io::Result<()> {
+fn supervise(child: sys::Child, mut run: Channel, work: &Work, test: &mut Channel) -> io::Result<()> {
     let mut last = 0;
     let mut stall = None;
     let response = run.receive(|| {
@@ -146,7 +144,7 @@ fn supervise(
         };
 
         // Once the test has died, this process has another parent.
-        stuck_for <= hang_timeout && is_server()
+        stuck_for <= work.hang_timeout && is_server()
     });
 
     if let Ok(Some(line)) = &response {
@@ -154,26 +152,44 @@ fn supervise(
         return child.end().map(drop);
     }
 
+    let has_hung = response.is_ok() && is_server();
+    let stack = if has_hung && work.wants_stack { stack_of(&child, &mut run) } else { Vec::new() };
+
     let status = child.end()?;
     test.send(&encode(&Response::Died(Death {
         transitions: if response.is_ok() { last } else { SHARED.transitions.load(Relaxed) },
         host: SHARED.host.load(Relaxed).checked_sub(1),
         status: response.is_err().then(|| status.to_string()),
+        stack,
     })))
 }
 
+fn stack_of(child: &sys::Child, run: &mut Channel) -> Vec<String> {
+    /// Reading the symbols of a large binary takes seconds.
+    const POLLS_MAX: u32 = 200;
+
+    sys::ask_for_stack(child, SHARED.thread.load(Relaxed));
+    let mut polls = 0..POLLS_MAX;
+    let line = run.receive(|| polls.next().is_some()).ok().flatten();
+    line.and_then(|line| serde_json::from_slice(&line).ok()).unwrap_or_default()
+}
+
 /// The whole life of a forked process.
-fn run(setup: &Setup, scenario: Option<&DrillSpec>, work: &Work, words_drawn: u64, mut server: UnixStream) {
+fn run(setup: &Setup, scenario: Option<&DrillSpec>, work: &Work, words_drawn: u64, server: UnixStream) {
+    let mut server: &'static UnixStream = Box::leak(Box::new(server));
     PROGRESS.get_or_init(|| *SHARED);
     let seed = work.run.as_ref().map_or(1, |run| run.job.seed);
     randomness::begin_run(Seed::from_u64(seed).fork("getrandom").rng().u64());
 
     let respond = move || {
         sys::adopt_pool();
+        SHARED.thread.store(sys::answer_for_stack(server), Relaxed);
         CUT_OFF.set(work.cut_off.clone());
         if Mode::current() == Mode::Isolated {
             clock::simulate();
             threads::begin_run();
+            #[cfg(target_arch = "x86_64")]
+            sys::tsc::simulate();
         }
 
         let response = match work.run.as_ref().zip(scenario) {

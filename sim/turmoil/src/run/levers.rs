@@ -7,6 +7,7 @@ use firedrill_world::{Fault, FaultId, HostIx, HostState, Instant, Rng, Seed};
 
 use super::{Cluster, Life, NoFacts};
 use crate::hosts::Host;
+use crate::io::disk::Outage;
 use crate::link::Scan;
 use crate::logs::{self, Heard};
 use crate::words::POWER_LOSS;
@@ -16,16 +17,23 @@ use crate::{clock, panics, teardown};
 const TICKS_AT_ONCE: usize = 4_096;
 
 impl Cluster<'_> {
-    fn crash(&mut self, host: HostIx) {
+    pub(super) fn crash(&mut self, host: HostIx, is_power_loss: bool) {
         let Host { ip, name, .. } = &self.hosts[host.0];
-        let is_power_loss = self.is_power_loss;
         self.network.before_crash(&self.sim, host, is_power_loss);
         logs::set_host(Some(host.0));
 
         // No real crash runs a destructor, so one that fails is no evidence against the system.
         let enter_disk = self.enter_disk.clone().filter(|_| is_power_loss);
-        let crash = || panics::guarded(|| teardown::without_disk(enter_disk, || self.sim.crash(*ip)));
-        let (crashed, mut places) = panics::tolerating(vec![String::new()], || teardown::dropping(crash));
+        let drop_tasks = || {
+            // turmoil leaves the tasks of a host whose main future has failed.
+            if !self.sim.is_host_running(*ip) {
+                self.sim.bounce(*ip);
+            }
+            self.sim.crash(*ip);
+        };
+        let crash = || panics::guarded(|| teardown::without_disk(enter_disk, drop_tasks));
+        let destroy = || panics::tolerating(vec![String::new()], || teardown::dropping(crash));
+        let (crashed, mut places) = self.inside.io.crash(host, self.inside.outage(is_power_loss), destroy);
         places.sort();
         for place in places.into_iter().filter(|_| !is_power_loss) {
             self.basis.warn(NO_PANIC.name, format!("a destructor panics at {place} when {name} is crashed"));
@@ -39,7 +47,7 @@ impl Cluster<'_> {
 
         // Destructors run in an order that does not repeat.
         let mut heard = logs::take();
-        heard.retain(|heard| !is_power_loss && !matches!(heard, Heard::Stopped { .. }));
+        heard.retain(|heard| !is_power_loss && !matches!(heard, Heard::Stopped { .. } | Heard::Crashed(_)));
         heard.sort();
         self.take_heard(heard);
 
@@ -47,7 +55,7 @@ impl Cluster<'_> {
         self.change(host, Life::Crashed);
     }
 
-    fn start(&mut self, host: HostIx) {
+    pub(super) fn start(&mut self, host: HostIx) {
         // A host that has ended by itself still has its tasks.
         if self.lives[host.0] == Life::Ended {
             self.network.before_crash(&self.sim, host, false);
@@ -64,7 +72,8 @@ impl Cluster<'_> {
     /// Asks the test who has the roles that an action names.
     fn find_holders(&mut self, action: &Action) {
         let running: Vec<HostIx> = self.those(false, Life::Runs).collect();
-        let spares = ["kill", "restart", "clock_step", "clock_rate"].contains(&action.verb.name);
+        let spares =
+            ["kill", "restart", "clock_step", "clock_rate", "disk", "fail_sync"].contains(&action.verb.name);
         self.holders.clear();
 
         for index in 0..self.context.roles.len() {
@@ -148,16 +157,21 @@ impl Levers for Cluster<'_> {
 
         let acts_on_processes = action.is("kill") || action.is("restart");
         // One that never ran is none that a symbol could mean: so clients are spared, and a host that has ended is not "down".
-        let state = |(host, life): (&Host, &Life)| match life {
+        let state = |(index, (host, life)): (usize, (&Host, &Life))| match life {
             _ if acts_on_processes && host.is_client => (HostState::Down, false),
+            // Its machine is still up, and can lose power.
+            Life::Crashed if self.inside.will_restart(HostIx(index)) => (HostState::Up, true),
             Life::Runs => (HostState::Up, true),
             Life::Crashed => (HostState::Down, true),
             Life::Ended => {
                 (HostState::Down, action.args.targets().all(|target| matches!(target, Target::Hosts(_))))
             }
         };
-        Hosts { states: self.hosts.iter().zip(&self.lives).map(state).collect(), is: &|_, _| false }
-            .settle(action, rng)
+        Hosts {
+            states: self.hosts.iter().zip(&self.lives).enumerate().map(state).collect(),
+            is: &|_, _| false,
+        }
+        .settle(action, rng)
     }
 
     fn fires(&mut self, step: StepIx, action: &Action, text: &dyn Fn() -> String, _: &mut Agenda<NoTask>) {
@@ -176,12 +190,17 @@ impl Levers for Cluster<'_> {
                 clock::step(host, by_us, id);
             } else if let Fault::ClockRate { host, rate_ppm } = fault {
                 clock::set_rate(host, rate_ppm, id);
+            } else if let Fault::Disk { host, disk } = fault {
+                self.inside.io.set_disk(host, disk, id);
             }
             return Trace::Fault(id);
         };
 
+        self.inside.cancel_restart(host);
         if self.lives[host.0] == Life::Runs {
-            self.crash(host);
+            self.crash(host, self.is_power_loss);
+        } else if self.is_power_loss && matches!(fault, Fault::Kill(_)) {
+            self.inside.io.suffer(host, Outage::Power);
         }
         if matches!(fault, Fault::Start { .. }) && !self.is_abandoned {
             self.start(host);
@@ -189,8 +208,12 @@ impl Levers for Cluster<'_> {
         Trace::Acted(true)
     }
 
-    fn own(&mut self, _: &Action, _: Token, _: &mut Agenda<NoTask>) -> Vec<Trace> {
-        Vec::new()
+    fn own(&mut self, action: &Action, token: Token, _: &mut Agenda<NoTask>) -> Vec<Trace> {
+        self.begin_own_fault(action, token)
+    }
+
+    fn end_own(&mut self, token: Token) {
+        self.inside.end_fault(token);
     }
 
     /// turmoil's generator cannot be seeded again, but another curve turns its numbers into other latencies.
@@ -200,6 +223,7 @@ impl Levers for Cluster<'_> {
             u32::try_from(rng.between(2_500, 10_000)).map_or(5.0, |thousandths| f64::from(thousandths) / 1e3);
         self.sim.set_message_latency_curve(curve);
         self.network.shared.rng = rng;
+        self.inside.io.branch(salt);
     }
 
     fn carry_out(&mut self, task: NoTask, _: &mut Agenda<NoTask>) {
@@ -207,7 +231,9 @@ impl Levers for Cluster<'_> {
     }
 
     fn had_effect(&self, fault: FaultId) -> bool {
-        self.network.shared.faults.had_effect(fault) || clock::had_effect(fault)
+        self.network.shared.faults.had_effect(fault)
+            || clock::had_effect(fault)
+            || self.inside.io.had_effect(fault)
     }
 
     fn open(&mut self, expect: usize, at: Instant) {

@@ -1,5 +1,6 @@
 //! One run: steps turmoil, and notices what fails.
 
+mod inside;
 mod levers;
 
 use std::fmt::Write as _;
@@ -7,22 +8,25 @@ use std::time::Duration;
 
 use firedrill::drill::{Events, Options, Pulse, Witnesses};
 use firedrill::record::basis::Basis;
-use firedrill::record::{BrokenRule, EventKind};
+use firedrill::record::{BrokenRule, Detail, EventKind};
 use firedrill::scenario::stack::ASSERTION;
 use firedrill::scenario::{DrillSpec, Fact, InvariantRow, NO_PANIC};
 use firedrill::stop::Stop;
 use firedrill_world::{HostIx, Instant};
 use turmoil::Sim;
 
+pub(crate) use self::inside::Inside;
 use crate::context::Context;
 use crate::hearing::Hearing;
 use crate::hosts::Host;
 use crate::idle::Ticks;
+use crate::io::HostIo;
+use crate::io::disk::Outage;
 use crate::link::Scan;
 use crate::logs::{self, Heard};
 use crate::mode::Mode;
 use crate::network::Network;
-use crate::panics::{self, Failure};
+use crate::panics::{self, Failure, Panic};
 use crate::watch::Death;
 use crate::words::{END_STATE, ENDS, LOG, PROGRESS, STAYS_UP, SUCCEEDS};
 use crate::{clock, teardown, window};
@@ -44,6 +48,7 @@ pub(crate) struct Cluster<'s> {
     lives: Vec<Life>,
     pub(crate) network: Network,
     pub(crate) context: Context,
+    pub(crate) inside: Inside,
     pub(crate) basis: Basis,
     pub(crate) events: Events<'s>,
     /// How long the setup has run the simulation. The drill's time begins there.
@@ -76,10 +81,13 @@ impl<'s> Cluster<'s> {
         scenario: &'s DrillSpec,
         options: Options,
         (sim, hosts): (Sim<'static>, &'s [Host]),
-        (network, context): (Network, Context),
+        (network, context, inside): (Network, Context, Inside),
         hearing: Hearing,
         stop: &'s Stop,
     ) -> Self {
+        let events = Events::new(scenario, options.story);
+        inside.assign_roles(scenario, hosts, events.watch_calls(options.trace));
+
         Self {
             scenario,
             before: sim.elapsed(),
@@ -88,8 +96,9 @@ impl<'s> Cluster<'s> {
             lives: vec![Life::Ended; hosts.len()],
             network,
             context,
+            inside,
             basis: Basis::default(),
-            events: Events::new(scenario, options.story),
+            events,
             pulse: (!Mode::current().forks())
                 .then(|| Pulse::new(&scenario.name, options.seed.unwrap_or(scenario.seed))),
             now: Instant::ZERO,
@@ -169,38 +178,59 @@ impl<'s> Cluster<'s> {
         }
 
         crate::isolation::take_turn();
+        if self.prepare_hosts() {
+            return true;
+        }
         self.hearing.watch();
         if self.removes_fail_rate {
             self.network.remove_fail_rate(&mut self.sim);
         }
         let packets_before = self.packets();
 
+        logs::set_host(None);
         let stepped = panics::guarded(|| self.sim.step());
         clock::advance(self.sim.elapsed());
+        self.inside.collect_suspended();
         let heard = logs::take();
         let is_silent = heard.is_empty();
         let mut has_news = self.take_heard(heard);
         let began = self.now;
         let now = Instant::ZERO.after(self.sim.elapsed() - self.before);
+
+        // turmoil ends a step early when a host fails. If a fault excuses that, the remaining hosts only miss this tick.
+        let gives_up =
+            |error| HostIo::current().is_some_and(|host| host.gives_up(|| format!("fails: {error}")));
         match stepped {
-            Err(panic) => self.panicked(&panic),
-            Ok(Err(error)) => self.failed(&*error),
-            Ok(Ok(_)) => {
+            Err(failure) if !self.is_of_ended_host(&failure) => self.panicked(&failure),
+            Ok(Err(error)) if !gives_up(error.to_string()) => self.failed(&*error),
+            Ok(_) | Err(_) => {
                 self.network.scan(&mut self.sim, Scan::AfterTick(began), now);
                 self.ticks.count(now.since(began), is_silent && self.packets() == packets_before);
 
-                for host in (0..self.hosts.len()).map(HostIx) {
+                // The memory of a host that has panicked may be half changed, until it is crashed before the next tick.
+                let dying = self.inside.io.ended_hosts();
+                self.inside.has_excused |= !dying.is_empty();
+                for host in (0..self.hosts.len()).map(HostIx).filter(|host| !dying.contains(host)) {
                     if self.lives[host.0] == Life::Runs && !self.sim.is_host_running(self.hosts[host.0].ip) {
                         self.change(host, Life::Ended);
                         has_news = true;
                     }
                 }
-                self.check_assertions();
+                if dying.is_empty() {
+                    self.check_assertions();
+                }
+
                 self.now = now;
-                has_news |= self.call_hooks();
+                has_news |= dying.is_empty() && self.call_hooks();
             }
         }
         has_news || self.events.violation.is_some() || self.has_filled_wide_window()
+    }
+
+    /// With `--cfg tokio_unstable`, the panic of a task also ends its runtime with a panic, which the hook has then not noted.
+    fn is_of_ended_host(&self, failure: &Failure) -> bool {
+        let is_unnoted = matches!(failure, Failure::Panic(Panic { host: None, .. }));
+        is_unnoted && logs::host().is_some_and(|host| self.inside.io.ended_hosts().contains(&HostIx(host)))
     }
 
     /// Lets the test act on the simulation. Returns whether it has any hook.
@@ -260,7 +290,7 @@ impl<'s> Cluster<'s> {
         }
     }
 
-    /// Returns whether a host has logged something.
+    /// Returns whether a host has logged something, or has hit a breakpoint.
     fn take_heard(&mut self, heard: Vec<Heard>) -> bool {
         let mut has_logged = false;
         for heard in heard {
@@ -280,13 +310,17 @@ impl<'s> Cluster<'s> {
                 }
                 Heard::Unread => drop(self.events.kinds.insert(LOG.name)),
                 Heard::Stopped { from, to, is_dropped } => self.network.stopped((from, to), is_dropped),
+                Heard::Crashed(ip) => {
+                    let host = self.hosts.iter().position(|host| host.ip == ip);
+                    host.into_iter().for_each(|host| self.inside.io.suffer(HostIx(host), Outage::Total));
+                }
             }
         }
-        has_logged
+        self.events.note_hits(self.now) || has_logged
     }
 
     fn panicked(&mut self, failure: &Failure) {
-        self.broke(rule_of(failure), failure.host().map(HostIx), &failure.describe());
+        self.broke(rule_of(failure), failure.host().map(HostIx), &failure.describe(), failure.detail());
     }
 
     /// A host or a client has returned an error. turmoil does not say which, but it runs no more.
@@ -300,17 +334,23 @@ impl<'s> Cluster<'s> {
             let _ = write!(what, ": {cause}");
         }
         let rule = if host.is_some_and(|host| self.hosts[host].is_client) { SUCCEEDS } else { STAYS_UP };
-        self.broke(rule, host.map(HostIx), &what);
+        self.broke(rule, host.map(HostIx), &what, Detail::None);
     }
 
-    fn broke(&mut self, rule: InvariantRow, host: Option<HostIx>, what: &str) {
+    fn broke(&mut self, rule: InvariantRow, host: Option<HostIx>, what: &str, detail: Detail) {
         if self.events.violation.is_none() {
             let nodes: Vec<String> = host.iter().map(|host| self.hosts[host.0].name.clone()).collect();
             let fact = format!("{} {what}", nodes.first().map_or("the test", String::as_str));
 
             self.events.violated(
                 self.now,
-                BrokenRule { nodes, culprit: host, liveness: rule == ENDS, ..rule.broken(self.now, fact) },
+                BrokenRule {
+                    nodes,
+                    culprit: host,
+                    liveness: rule == ENDS,
+                    detail,
+                    ..rule.broken(self.now, fact)
+                },
             );
         }
     }
@@ -355,12 +395,13 @@ impl<'s> Cluster<'s> {
         if self.events.violation.is_none() && !self.is_abandoned {
             self.check_end();
         }
+        self.excuse_poisoned_mutex();
     }
 
     fn check_end(&mut self) {
         let check = self.context.end_check.take();
         let waits = self.those(true, Life::Runs).next();
-        let down = self.those(false, Life::Crashed).next();
+        let down = self.those(false, Life::Crashed).find(|host| !self.inside.will_restart(*host));
 
         let basis = &mut self.basis;
         if let Some((client, host)) = waits.zip(down) {
@@ -372,13 +413,13 @@ impl<'s> Cluster<'s> {
             );
         } else if waits.is_some() {
             basis.checked.push(ENDS.name.into());
-            self.broke(ENDS, waits, "has not ended");
+            self.broke(ENDS, waits, "has not ended", Detail::None);
         } else {
             basis.checked.push(ENDS.name.into());
             basis.checked.extend(check.as_ref().map(|_| END_STATE.name.into()));
             logs::set_host(None);
             if let Err(failure) = panics::guarded(|| check.into_iter().for_each(|check| check())) {
-                self.broke(END_STATE, None, &failure.describe());
+                self.broke(END_STATE, None, &failure.describe(), failure.detail());
             }
         }
         if self.events.violation.is_none() {

@@ -7,11 +7,13 @@
     reason = "isolation makes hash maps and clocks repeat"
 )]
 
+mod clocks;
 #[path = "../common.rs"]
 mod common;
 mod digests;
 mod faults;
 mod inputs;
+mod inside;
 mod logs;
 #[path = "../../../examples/registers/mod.rs"]
 mod registers;

@@ -77,7 +77,7 @@ fn a_run_that_hangs_or_ends_its_process_has_a_story() {
         }
     });
 
-    fails(&["so far", "0.030 s", "client does not yield"], || {
+    fails(&["so far", "0.030 s", "client does not yield", "in isolated::repeats::a_run_that_hangs"], || {
         hangs.hang_timeout(Duration::from_secs(1)).run()
     });
     fails(&["so far", "client ends the process", "SIGABRT"], || after_a_line(|| std::process::abort()).run());

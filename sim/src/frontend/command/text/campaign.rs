@@ -11,6 +11,7 @@ use crate::frontend::command::called::{is_test, name};
 use crate::frontend::command::cases::{CampaignResult, first_and_more, noun, reached};
 use crate::frontend::command::json;
 use crate::frontend::command::shell::quoted;
+use crate::frontend::command::warnings::is_under_test_harness;
 use crate::model::record::Conclusion;
 use crate::model::text::say::{self, count, span};
 use crate::output::promises::PromiseTable;
@@ -134,6 +135,7 @@ impl Display for Page<'_> {
         }
 
         if let Some(table) = result.survival() {
+            let table = if is_under_test_harness() { table.without_list_of_failures() } else { table };
             table.write(f, cells)?;
         }
         if let Some(table) = PromiseTable::new(&report.promises) {
@@ -172,6 +174,10 @@ impl Page<'_> {
             let venue = Some(self.result.venue(&found.venue).0).filter(|_| !self.result.is_foreign);
             line("drill", &shrunk(found, venue))?;
         }
+        for (needs, seeds) in &failed.unshrunk {
+            let which = format!("{} {}", noun(seeds.len(), "seed"), first_and_more(seeds));
+            line("also", &format!("after {needs}, in {which}; FIREDRILL_SEED={} shrinks that", seeds[0]))?;
+        }
 
         // It is there to be copied into `known`, so it stays on one line.
         if !failed.identity.is_empty() {
@@ -186,6 +192,11 @@ impl Page<'_> {
         let (Some(drill), Some(artifact)) = (path("toml"), path("json")) else {
             return self.again(f, failed);
         };
+
+        // The message of a test ends with its commands.
+        if is_under_test_harness() {
+            return writeln!(f, "    {}{drill}", paint(FAINT, "file      "));
+        }
 
         let mut flags = self.result.venue(&found.venue).1.to_owned();
         flags.extend(self.result.report.sabotage.as_ref().map(|guard| format!(" --sabotage {guard}")));
@@ -216,6 +227,11 @@ impl Page<'_> {
             noun(seeds.len(), "seed"),
             first_and_more(&seeds)
         );
+        if is_under_test_harness() {
+            let text = format!("{text}; FIREDRILL_SEED={first} shrinks that");
+            return writeln!(f, "\n  {} {}", paint(BAD, "✗"), hanging(&text, 4, self.cells));
+        }
+
         writeln!(f, "\n  {} {}", paint(BAD, "✗"), hanging(&text, 4, self.cells))?;
         self.result.command_of_seed(*first).iter().try_for_each(|command| writeln!(f, "    {command}"))
     }

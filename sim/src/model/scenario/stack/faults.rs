@@ -6,10 +6,10 @@ use crate::model::file::{Entry, Kind, Problems, suggestion, texts};
 const KINDS: [(&str, &str); 6] = [
     (
         "network",
-        "partition isolate cut hold link corrupt_frames replay_frames reset reset_mid_message half_open delay_connection short_reads dns_failure",
+        "partition isolate cut hold link corrupt_frames replay_frames reset reset_mid_message half_open delay_connection short_reads short_writes dns_failure",
     ),
     ("power", "kill restart"),
-    ("process", "crash stop pause starve"),
+    ("process", "crash stop pause starve delay_task"),
     ("disk", "disk fail_sync disk_error corrupt_file truncate_file"),
     ("clock", "clock_step clock_rate clock_freeze"),
     ("failover", "failover read_only"),

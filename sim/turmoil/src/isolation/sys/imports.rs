@@ -54,7 +54,7 @@ pub(super) struct Hook {
 }
 
 /// Whether hooks work on this target. They assume ELF64, and that variadic integers are passed like named ones.
-const IS_SUPPORTED: bool = cfg!(all(
+pub(super) const IS_SUPPORTED: bool = cfg!(all(
     target_env = "gnu",
     target_pointer_width = "64",
     not(target_feature = "crt-static"),

@@ -5,7 +5,10 @@ mod addresses;
 mod imports;
 mod process;
 mod random;
+mod stack;
 mod time;
+#[cfg(target_arch = "x86_64")]
+pub(super) mod tsc;
 
 use std::sync::atomic::AtomicBool;
 use std::sync::atomic::Ordering::Relaxed;
@@ -16,6 +19,7 @@ pub(super) use self::process::{
 };
 pub use self::random::getrandom;
 pub(super) use self::random::{is_main_thread, short_thread_name};
+pub(super) use self::stack::{answer_for_stack, ask_for_stack};
 pub use self::time::clock_gettime;
 pub(super) use self::time::{keeping_errno, real_sleep};
 use super::protocol::is_server;
@@ -74,6 +78,8 @@ pub extern "C" fn enable() {
     random::hook();
     if started_as_server() {
         time::hook();
+        #[cfg(target_arch = "x86_64")]
+        tsc::prepare();
     }
 }
 

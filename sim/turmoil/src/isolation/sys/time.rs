@@ -61,6 +61,13 @@ unsafe fn real_clock_gettime(clock: c_int, time: *mut c_void) -> c_int {
     }
 }
 
+pub(super) fn real_time(clock: c_int) -> Duration {
+    let mut time = to_timespec(Duration::ZERO);
+    // SAFETY: the pointer is valid.
+    unsafe { real_clock_gettime(clock, (&raw mut time).cast()) };
+    to_duration(&time).unwrap_or_default()
+}
+
 fn simulated(clock: c_int) -> Duration {
     let is_wall = matches!(clock, CLOCK_REALTIME | libc::CLOCK_REALTIME_COARSE | libc::CLOCK_TAI);
     if is_wall { clock::wall() } else { clock::monotonic() }
@@ -92,14 +99,13 @@ unsafe fn wait<T: Copy>(
     let Some(wait) = clock::Wait::begin() else { return call(time) };
 
     let mut length = given;
-    let mut real_start = to_timespec(Duration::ZERO);
+    let mut real_start = Duration::ZERO;
     if let Timeout::DeadlineOn(clock) = timeout {
         length = given.saturating_sub(simulated(clock));
-        // SAFETY: the pointer is valid.
-        unsafe { real_clock_gettime(clock, (&raw mut real_start).cast()) };
+        real_start = real_time(clock);
     }
 
-    let result = call(&to_timespec(to_duration(&real_start).unwrap_or_default().saturating_add(length)));
+    let result = call(&to_timespec(real_start.saturating_add(length)));
     if has_expired(result) {
         wait.expire(length);
         threads::note_switch();
@@ -166,7 +172,9 @@ fn nearest_clock(deadline: &timespec) -> c_int {
 // SAFETY: in each of these, the caller guarantees the pointers.
 hooks! {
     fn gettimeofday(time: *mut timeval, zone: *mut c_void) -> c_int {
-        let result = unsafe { real::gettimeofday(time, zone) };
+        // The real call would read the time-stamp counter, which is trapped.
+        let real_time = if clock::is_simulated() { std::ptr::null_mut() } else { time };
+        let result = unsafe { real::gettimeofday(real_time, zone) };
 
         if clock::is_simulated() && let Some(time) = unsafe { time.as_mut() } {
             let now = to_timespec(clock::wall());
