@@ -129,3 +129,35 @@ config.program = \"sh -c 'cat [0-9]*; touch $(seq 20); sync; for n in $(seq 20);
     assert!(play("loss").contains("after the power loss"));
     assert_eq!(play("loss"), play("the same/loss/further down"));
 }
+
+/// Runs its other arguments under a seccomp filter that skips `prctl(PR_SET_TSC)`, and returns the first argument as the error number.
+const SKIPS_SET_TSC: &str = "
+import ctypes, os, struct, sys
+LOAD, JUMP_IF_EQUAL, RETURN = 0x20, 0x15, 0x06
+rules = [(LOAD, 0, 0, 0), (JUMP_IF_EQUAL, 0, 3, 157), (LOAD, 0, 0, 16), (JUMP_IF_EQUAL, 0, 1, 26),
+         (RETURN, 0, 0, 0x50000 | int(sys.argv[1])), (RETURN, 0, 0, 0x7fff0000)]
+code = ctypes.create_string_buffer(b''.join(struct.pack('HBBI', *rule) for rule in rules))
+prctl, zero = ctypes.CDLL(None).prctl, ctypes.c_long(0)
+assert prctl(38, ctypes.c_long(1), zero, zero, zero) == 0
+assert prctl(22, ctypes.c_long(2), struct.pack('HP', len(rules), ctypes.addressof(code))) == 0
+os.execv(sys.argv[2], sys.argv[2:])
+";
+
+#[test]
+fn programs_are_refused_where_the_time_stamp_counter_cannot_be_trapped() {
+    if !crate::stacks::has_python() {
+        return;
+    }
+    let folder = folder("no-trap");
+    fs::write(folder.join("drill.toml"), LOOKS).unwrap();
+    fs::write(folder.join("looks.sh"), "true").unwrap();
+    fs::write(folder.join("sandbox.py"), SKIPS_SET_TSC).unwrap();
+
+    // A sandbox forbids the call, and an emulator may pretend that it succeeded.
+    for errno in [1, 0] {
+        let printed =
+            shell(&folder, &format!("python3 sandbox.py {errno} \"$0\" run drill.toml; echo exit $?"));
+
+        assert!(printed.contains("PR_SET_TSC") && !printed.contains("exit 0"), "{printed}");
+    }
+}

@@ -6,6 +6,22 @@
 //!
 //! `examples/starter` is a small system to begin with. The other examples drill crates that know nothing of this one.
 //!
+//! # Where to look
+//!
+//! Most projects need only the first three rows. The other modules serve tools that are built on firedrill.
+//!
+//! | to | use |
+//! |---|---|
+//! | describe a node and a cluster | [`Machine`] and [`System`], as below |
+//! | check that reads and writes are linearizable | [`Clients`], as below |
+//! | play scenario files and random drills under `cargo test` | [`drills`] |
+//! | have all commands in a binary of your own | [`command`] |
+//! | play one scenario from Rust | [`drill::run_drill`], as below |
+//! | play a campaign from Rust | [`fuzz`] |
+//! | shrink a failure from Rust | [`shrink`] |
+//!
+//! For code that does its own I/O, use the package `firedrill-turmoil` or the command `firedrill` instead.
+//!
 //! # Example
 //!
 //! This store keeps its data only in memory, and a drill notices that a power loss takes acknowledged writes. In a project, pass

@@ -31,6 +31,25 @@ const SEEDS_AT_ONCE: usize = 50;
 /// harness = false
 /// ```
 ///
+/// ```no_run
+/// // tests/drills.rs
+/// # use firedrill::{Boot, Effects, Input, Machine, Now, System};
+/// # struct Node;
+/// # impl Machine for Node {
+/// #     type Message = (); type Request = (); type Response = (); type Record = (); type Event = ();
+/// #     fn handle(&mut self, _: Now, _: Input<Self>, _: &mut Effects<Self>) {}
+/// # }
+/// # #[derive(Clone)]
+/// # struct MySystem;
+/// # impl System for MySystem {
+/// #     type Node = Node; type Config = ();
+/// #     fn boot(&self, _: Boot<'_, Self>) -> Node { Node }
+/// # }
+/// fn main() {
+///     firedrill::drills(MySystem, "scenarios")
+/// }
+/// ```
+///
 /// Files are looked up by each run, so a new one needs no rebuild. `FIREDRILL_SEEDS=0..5000` sets how many seeds `fuzz` plays,
 /// `FIREDRILL_SEED=7` plays everything but findings with that one. With `--drill` as its first argument, the binary is the system's
 /// [command](super::command): `cargo test --test drills -- --drill run scenarios`.

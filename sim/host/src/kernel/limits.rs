@@ -127,9 +127,8 @@ impl Kernel {
         }
         let said = Some(&self.limits.last_words).filter(|line| !line.is_empty());
         let said = said.map_or_else(String::new, |line| format!(". Its last words: {line}"));
-        let repository = env!("CARGO_PKG_REPOSITORY");
         self.outbox.unsupported.push(format!(
-            "{what}, and then {end}{said}\nTurn off what needs that, or ask for it: {repository}/issues"
+            "{what}, and then {end}{said}\nTurn off what needs that, or ask firedrill's maintainers to simulate it"
         ));
     }
 

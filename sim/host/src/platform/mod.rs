@@ -27,6 +27,9 @@ const NEEDS_DISPATCH: &str = "simulated programs need syscall user dispatch, whi
     gVisor lack it, and so do containers that emulate x86-64 on ARM. On ARM, use a virtual machine that emulates all of x86-64, such \
     as `colima start --arch x86_64 --cpu-type max`";
 
+const NEEDS_TSC_TRAP: &str = "this machine cannot trap the instruction `rdtsc`, so simulated programs would read real time, and \
+    their runs would not repeat. Allow `prctl(PR_SET_TSC)` in the sandbox's seccomp profile, or use a virtual machine";
+
 /// Whether this machine can run programs.
 ///
 /// # Errors
@@ -48,13 +51,14 @@ fn probe() -> Result<(), String> {
     }
     runner::dispatch().map_err(|error| format!("{NEEDS_DISPATCH}. This kernel answers: {error}"))?;
 
-    match cpu::missing_feature() {
-        Some(feature) => Err(format!(
+    if let Some(feature) = cpu::missing_feature() {
+        return Err(format!(
             "simulated programs need a processor with {feature}, which this one lacks or Linux has turned off. In a virtual \
              machine, choose a newer model of processor: `-cpu max` for QEMU, or `--cpu-type max` for colima"
-        )),
-        None => Ok(()),
+        ));
     }
+
+    if runner::can_trap_tsc() { Ok(()) } else { Err(NEEDS_TSC_TRAP.to_owned()) }
 }
 
 fn are_guest_addresses_taken() -> bool {

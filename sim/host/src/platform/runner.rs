@@ -127,6 +127,8 @@ pub(super) fn hide_processor() {
     }
 }
 
+/// [`can_trap_tsc`] has shown that the call works.
+///
 /// # Safety
 /// The anchor is valid.
 unsafe fn set_tsc_real(anchor: *mut Anchor, is_real: bool) {
@@ -184,6 +186,21 @@ pub(super) fn dispatch() -> std::io::Result<()> {
     // SAFETY: no selector is given, so nothing is read or written later on.
     let result = unsafe { libc::prctl(SYSCALL_USER_DISPATCH, ON, ours, length, 0_u64) };
     if result == 0 { Ok(()) } else { Err(std::io::Error::last_os_error()) }
+}
+
+/// Whether `rdtsc` can be made to trap on this thread. A sandbox may refuse that, and an emulator may accept it without effect.
+pub(super) fn can_trap_tsc() -> bool {
+    let anchor = anchor();
+
+    // SAFETY: as in `hide_processor`. When our own code traps, the signal handler sets the flag and repeats the instruction.
+    unsafe {
+        set_tsc_real(anchor, false);
+        asm!("rdtsc", out("eax") _, out("edx") _);
+        let has_trapped = (&raw const (*anchor).is_tsc_real).read_volatile();
+
+        set_tsc_real(anchor, true);
+        has_trapped
+    }
 }
 
 fn prepare_thread() -> *mut Anchor {

@@ -1,5 +1,7 @@
 //! From a failing drill to a small one that fails for the same reason.
 //!
+//! Call [`shrink_drill`], as in [the example of a campaign](crate::fuzz). The other items shrink values that are not drills.
+//!
 //! A [`Tree`] of searches proposes one smaller drill after the other. The search goes on from whatever still fails.
 //! What it keeps fails by its faults: if the drill that came in passes without its steps, so does every one that is kept.
 //! If it starts the hosts again that it takes down, so do they.

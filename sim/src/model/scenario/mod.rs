@@ -1,5 +1,7 @@
 //! Scenarios: what is done to a cluster, and what must come of it.
 //!
+//! [`DrillSpec::parse`] reads a scenario file, as in [the example on the front page](crate#example).
+//!
 //! A [`DrillSpec`] is one type for all systems. What is special about one stands in its [`Dialect`]: rows of verbs, events
 //! and facts. Its configuration stays as it was written, until the system reads it.
 

@@ -14,7 +14,6 @@ use crate::model::ordering::Gather;
 
 const SCHEMA: &str =
     "https://docs.oasis-open.org/sarif/sarif/v2.1.0/errata01/os/schemas/sarif-schema-2.1.0.json";
-const REPOSITORY: &str = env!("CARGO_PKG_REPOSITORY");
 /// What the paths are relative to: the root of the repository, wherever that is.
 const ROOT: &str = "%SRCROOT%";
 /// The file of a finding that has neither a file nor a rule that this version knows.
@@ -30,6 +29,11 @@ pub(super) fn text(results: &Results) -> serde_json::Result<String> {
     Ok(text)
 }
 
+/// The URL and the commit of these sources. Only the workflow that builds releases knows them.
+fn source() -> Option<(&'static str, &'static str)> {
+    option_env!("FIREDRILL_SOURCE")?.split_once('#')
+}
+
 fn document(results: &Results) -> Value {
     let found: Vec<_> = results.findings().map(|(case, finding)| result(results, case, finding)).collect();
     let facts: BTreeMap<_, _> = results.facts.iter().map(|(label, value)| (*label, value)).gather();
@@ -38,7 +42,6 @@ fn document(results: &Results) -> Value {
             "name": "firedrill",
             "version": env!("CARGO_PKG_VERSION"),
             "semanticVersion": env!("CARGO_PKG_VERSION"),
-            "informationUri": REPOSITORY,
             "rules": results.rules.iter().map(descriptor).collect::<Vec<_>>(),
         }},
         "automationDetails": { "id": format!("firedrill/{}/", results.series) },
@@ -51,6 +54,9 @@ fn document(results: &Results) -> Value {
         "results": found,
         "properties": { "headline": results.headline, "facts": facts },
     });
+    if let Some((url, _)) = source() {
+        run["tool"]["driver"]["informationUri"] = url.into();
+    }
     let files = files(results);
     if !files.is_empty() {
         run["artifacts"] = Value::Array(files);
@@ -70,7 +76,9 @@ fn descriptor(rule: &Rule) -> Value {
     if !rule.source.is_empty() {
         let source = rule.source.replacen(", ", ": ", 1);
         descriptor["fullDescription"]["text"] = format!("{sentence} Source: {source}.").into();
-        descriptor["helpUri"] = format!("{REPOSITORY}/blob/main/{}", file_of(rule)).into();
+        if let Some((url, commit)) = self::source() {
+            descriptor["helpUri"] = format!("{url}/blob/{commit}/{}", file_of(rule)).into();
+        }
         descriptor["help"] = json!({ "text": format!("{sentence} The rule comes from: {source}.") });
     }
     descriptor

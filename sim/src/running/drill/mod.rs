@@ -1,5 +1,7 @@
 //! Plays a scenario with a system, and judges it.
 //!
+//! Call [`run_drill`], as in [the example on the front page](crate#example).
+//!
 //! A run has two phases. In the *drill*, up to the scenario's time limit, steps fire. Then the faults that still stand end,
 //! and the cluster has to *recover*: every invariant of that sort has to hold within a bound, and to go on so. A broken
 //! invariant ends a run at once; a failed expectation does not.

@@ -1,4 +1,6 @@
 //! What a system brings to be drilled: how a node boots, its words, and what must always hold.
+//!
+//! Implement [`System`], as in [the example on the front page](crate#example). Of its functions, only [`System::boot`] has no default.
 
 pub(crate) mod calls;
 mod linux;

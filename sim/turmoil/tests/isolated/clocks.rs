@@ -1,10 +1,10 @@
-//! Code that waits for a clock, or reads the processor's counter.
+//! Code that waits for a clock. `tests/live/turmoil` tests the time-stamp counter, which needs `unsafe`.
 
 use std::time::{Duration, Instant, SystemTime};
 
 use firedrill_turmoil::drill;
 
-use crate::common::{fails, sleep};
+use crate::common::fails;
 
 fn client<F: Future<Output = turmoil::Result> + 'static>(test: fn() -> F) -> firedrill_turmoil::Drill {
     drill(move |sim| sim.client("client", test()))
@@ -20,32 +20,6 @@ fn a_busy_wait_ends_and_a_few_readings_do_not_move_the_clock() {
 
         let began = SystemTime::now();
         while began.elapsed()? < Duration::from_secs(2) {}
-        Ok(())
-    })
-    .run();
-}
-
-#[cfg(target_arch = "x86_64")]
-#[expect(unsafe_code, reason = "std has no safe way to read the counter")]
-#[test]
-fn the_time_stamp_counter_follows_simulated_time_and_programs_still_start() {
-    // SAFETY: every x86-64 processor has this instruction.
-    fn counter() -> u64 {
-        unsafe { std::arch::x86_64::_rdtsc() }
-    }
-
-    client(|| async {
-        let began = counter();
-        sleep(1).await?;
-        let a_millisecond = counter() - began;
-        sleep(999).await?;
-
-        assert_eq!(counter() - began, a_millisecond * 1_000);
-        tracing::info!(began);
-
-        let spun = counter();
-        while counter() - spun < a_millisecond {}
-        assert!(std::process::Command::new("true").status()?.success());
         Ok(())
     })
     .run();

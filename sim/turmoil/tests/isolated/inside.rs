@@ -267,11 +267,12 @@ fn a_reset_comes_after_a_part_of_a_message_and_reaches_both_ends() {
             let mut bytes = Vec::new();
 
             assert_eq!(stream.read_to_end(&mut bytes).await.unwrap_err().kind(), ErrorKind::ConnectionReset);
-            assert!(bytes.len() % RECORD.len() != 0 && RECORD.repeat(20).starts_with(&bytes), "{bytes:?}");
+            assert!(bytes.len() % RECORD.len() != 1 && RECORD.repeat(20).starts_with(&bytes), "{bytes:?}");
             sleep(50).await
         });
         sim.client("client", async {
             let mut stream = TcpStream::connect("server:1").await?;
+            // A single byte cannot be cut, so the reset waits for a longer write.
             stream.write_all(&RECORD[..1]).await?;
             for _ in 0..20 {
                 stream.write_all(&[&RECORD[1..], &RECORD[..1]].concat()).await?;

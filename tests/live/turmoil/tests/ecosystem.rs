@@ -118,3 +118,30 @@ fn quanta_calibrates_in_a_host_and_follows_simulated_time() {
     })
     .run();
 }
+
+#[cfg(target_arch = "x86_64")]
+#[test]
+fn the_time_stamp_counter_follows_simulated_time_and_programs_still_start() {
+    fn counter() -> u64 {
+        // SAFETY: every x86-64 processor has this instruction.
+        unsafe { std::arch::x86_64::_rdtsc() }
+    }
+
+    drill(|sim| {
+        sim.client("client", async {
+            let began = counter();
+            sleep(Duration::from_millis(1)).await;
+            let a_millisecond = counter() - began;
+            sleep(Duration::from_millis(999)).await;
+
+            assert_eq!(counter() - began, a_millisecond * 1_000);
+            tracing::info!(began);
+
+            let spun = counter();
+            while counter() - spun < a_millisecond {}
+            assert!(std::process::Command::new("true").status()?.success());
+            Ok(())
+        });
+    })
+    .run();
+}
