@@ -171,8 +171,8 @@ const REPLAY: &str = "file verdict exit_code change note scenario seed engine wi
 const CAMPAIGN: &str = "format version profile mix sabotage seeds shards complete totals venues coverage missed failures pace busiest";
 const CAMPAIGN_OF_A_SYSTEM: &str = "shard played corpus exit_code refused";
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn every_command_and_format_works_on_every_back_end() {
     for row @ (name, ..) in rows() {
         let drills = Drills::new(row, "all");
@@ -339,8 +339,8 @@ fn a_failing_drill_never_ends_with_0_because_its_reader_is_gone() {
     }
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn every_example_in_the_help_is_understood() {
     let help =
         |topic: &str| String::from_utf8(command().args(["help", topic]).output().unwrap().stdout).unwrap();

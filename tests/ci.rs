@@ -266,9 +266,9 @@ fn pod(bin: &Path, results: &Path, index: u64) -> Output {
     )
 }
 
+#[tier::ci]
 #[cfg(unix)]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn every_pod_plays_its_shard_and_the_union_is_complete() {
     let results = folder("pods");
     let bin = Path::new(env!("CARGO_BIN_EXE_firedrill")).parent().expect("it is in a folder");
@@ -371,8 +371,8 @@ fn played(to: u64, shard: Shard) -> Report {
     play(&plan, &mut |_| Wish::GoOn).expect("the profile draws what its venue can run")
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn shards_merge_into_what_one_machine_would_have_told() {
     let folder = folder("shards");
     let write = |name: &str, report: &Report| {
@@ -502,14 +502,9 @@ fn a_run_is_told_the_same_twice_in_every_format_and_an_invalid_file_is_an_error_
 }
 
 #[test]
-fn the_night_runs_what_a_change_skips_on_debian_and_with_overflow_checks() {
+fn the_night_runs_on_debian_and_with_overflow_checks() {
     let read = |path| fs::read_to_string(root().join(path)).expect("the file is there");
     let nightly = read(".ci/nightly");
-
-    assert!(nightly.contains("--test determinism -- --include-ignored"), "the slow tests run nowhere");
-    for skipped in nightly.split("--skip ").skip(1).filter_map(|rest| rest.split_whitespace().next()) {
-        assert!(nightly.contains(&format!("--ignored {skipped}")), "the slow tests of {skipped} run nowhere");
-    }
 
     let container = &yaml(".github/workflows/ci.yml")["jobs"]["nightly"]["container"];
     assert!(container["image"].as_str().is_some_and(|image| image.ends_with("bookworm")), "{container}");

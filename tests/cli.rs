@@ -295,8 +295,8 @@ fn a_drill_that_fails_only_without_a_guard_says_so_when_it_is_shrunk_with_it() {
     assert!(!err(&firedrill(&["shrink", sabotaged])).contains("--sabotage"), "a hint at nothing");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_drill_names_the_guards_that_it_needs() {
     let all = |path: &str| firedrill(&["run", path, "--sabotage", "all"]);
     let incident = all("scenarios/gossip/clock-back-restart.toml");
@@ -312,9 +312,9 @@ fn a_drill_names_the_guards_that_it_needs() {
     ended(&firedrill(&["run", &fails, "--sabotage", "all", "--twice"]), 2);
 }
 
+#[tier::ci]
 #[cfg(unix)]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_pipe_whose_reader_is_gone_ends_every_command_quietly_and_changes_no_verdict() {
     let failing = scenario("pipe", "fails", FAILS);
     // The reader is gone before anything is written.

@@ -29,20 +29,9 @@ fn output(stack: &Stack, line: &str) -> String {
     String::from_utf8(ended.stdout).unwrap()
 }
 
-fn has_servers() -> bool {
-    let has = std::env::var_os("FIREDRILL_TEST_REDIS").is_some();
-    if !has {
-        crate::skipped(".ci/servers provides PostgreSQL, gdb and tshark");
-    }
-    has
-}
-
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn gdb_shows_where_a_backend_of_postgresql_waits() {
-    if !has_servers() {
-        return;
-    }
     let stack = Stack::new(STACK);
     let (code, gdb, err) = stack.call("look stack.toml --at 2s --on db --core core --process CREATE");
     assert_eq!(code, 0, "{err}");
@@ -53,11 +42,9 @@ fn gdb_shows_where_a_backend_of_postgresql_waits() {
     assert!(stack.call("look stack.toml --at 2s --on db").1.contains("SyncRepWaitForLSN in postgres"));
 }
 
+#[tier::needs(gdb, python)]
 #[test]
 fn gdb_shows_every_thread_and_the_one_that_crashed() {
-    if !has_servers() {
-        return;
-    }
     let code = "import os, threading, time\nthreading.Thread(target=lambda: (time.sleep(2), os.abort())).start()\ntime.sleep(99)";
     let stack = Stack::new("[service.app]\nprogram = '/usr/bin/python3 app.py'\n").with("app.py", code);
     let gdb = stack.call("look stack.toml --core core").1;
@@ -67,12 +54,9 @@ fn gdb_shows_every_thread_and_the_one_that_crashed() {
     assert!(frames[0].is_some() && frames.is_sorted(), "{shown}");
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn tshark_decodes_http_and_postgresql_and_finds_nothing_amiss() {
-    if !has_servers() {
-        return;
-    }
     let stack = Stack::new(STACK);
     assert_eq!(stack.call("look stack.toml --at 2s --export out").0, 0);
     let tshark = |filter: &str, fields: &str| {

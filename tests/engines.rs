@@ -88,8 +88,8 @@ fn short_drills() -> Vec<PathBuf> {
     common::scenarios().into_iter().filter(|path| Way::Turmoil.load(path).is_some_and(is_short)).collect()
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn negated_and_tightened_expectations_fail_alike_on_every_engine() {
     let files: Vec<PathBuf> = if common::plays_all() { short_drills() } else { common::telling() };
     let (failed, wrong): (Vec<usize>, Vec<Vec<String>>) =

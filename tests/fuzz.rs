@@ -66,8 +66,8 @@ fn only(folder: &Path, ending: &str) -> PathBuf {
     path.clone()
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn what_is_printed_does_not_depend_on_the_number_of_threads() {
     for (format, count) in [("text", "50 drills"), ("json", r#""seeds":50"#)] {
         let run = |jobs| firedrill(&["fuzz", "--seeds", "2..52", "--format", format, "--jobs", jobs]);
@@ -78,8 +78,8 @@ fn what_is_printed_does_not_depend_on_the_number_of_threads() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_failure_is_kept_as_a_scenario_that_fails_and_an_artifact_that_replays() {
     let kept = folder("keeps");
     let fuzz =
@@ -107,8 +107,8 @@ fn a_failure_is_kept_as_a_scenario_that_fails_and_an_artifact_that_replays() {
     assert!(text(&replayed.stdout).contains("REPRODUCED"), "{}", text(&replayed.stdout));
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn what_is_told_of_a_failure_are_commands_that_work() {
     let kept = folder("tells");
     let fuzz =
@@ -139,9 +139,9 @@ fn a_file_in_the_way_of_the_findings_is_told_before_anything_is_played() {
     }
 }
 
+#[tier::nightly]
 #[cfg(target_os = "linux")]
 #[test]
-#[ignore = "slow"]
 fn what_cannot_be_kept_is_told_in_full_all_the_same() {
     // Nobody may create a folder there, whoever runs the test.
     let kept = "/proc/findings";
@@ -263,8 +263,8 @@ fn a_shard_of_a_job_is_read_from_its_variables_or_refused_by_their_names() {
     assert_eq!(report(&last)["totals"]["seeds"], 2);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_reports_of_all_shards_merge_into_the_report_of_the_whole() {
     let folder = folder("merges");
     let fuzz = |shard: &[&str]| {
@@ -322,12 +322,9 @@ fn git(folder: &Path, args: &[&str]) -> String {
     text(&output.stdout).trim().to_owned()
 }
 
+#[tier::needs(git)]
 #[test]
 fn seeds_count_from_the_commit_where_there_is_one() {
-    if !crate::has_git() {
-        return;
-    }
-
     let folder = folder("commit");
     let fuzz = |seeds: &str| {
         let mut command =
@@ -378,18 +375,18 @@ fn interrupted(format: &str) -> Output {
     interrupted
 }
 
+#[tier::ci]
 #[cfg(unix)]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn ctrl_c_ends_a_campaign_with_the_report_so_far() {
     let report = report(&interrupted("json"));
     assert_eq!((&report["complete"], &report["failures"]), (&Value::Bool(false), &serde_json::json!([])));
     assert!(report["totals"]["seeds"].as_u64().is_some_and(|seeds| seeds > 0));
 }
 
+#[tier::ci]
 #[cfg(unix)]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn an_interrupted_campaign_does_not_say_that_it_passed() {
     let told = text(&interrupted("text").stdout);
     let last = told.lines().last().unwrap_or_default();
@@ -399,8 +396,8 @@ fn an_interrupted_campaign_does_not_say_that_it_passed() {
     assert!(annotations.contains("stopped after"), "{annotations}");
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_steered_campaign_is_the_same_on_any_number_of_threads_and_ends_when_it_is_quiet() {
     let campaign = |more: &[&str]| {
         report(&output(
@@ -418,8 +415,8 @@ fn a_steered_campaign_is_the_same_on_any_number_of_threads_and_ends_when_it_is_q
     assert_ne!(campaign(&[])["totals"], alone["totals"]);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_corpus_keeps_what_was_reached_drops_copies_and_grows() {
     let (corpus, found) = (folder("corpus"), folder("corpus-found"));
     let night = |seeds: &str| {
@@ -490,8 +487,8 @@ fn every_file_of_a_corpus_that_fails_is_named() {
     }
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_campaign_without_a_last_seed_names_none() {
     for (format, says) in [("text", " 0 and up\n"), ("junit", "0 and up"), ("github", " from 0 on: ")] {
         // The sabotage ends it after a few seeds.
@@ -502,8 +499,8 @@ fn a_campaign_without_a_last_seed_names_none() {
     }
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_corpus_gets_other_seeds_the_next_night_and_no_budget_skips_its_files() {
     let (corpus, found) = (folder("nights"), folder("nights-found"));
     let night = |end: &str| {

@@ -28,20 +28,3 @@ mod verdict_table;
 mod verdicts;
 mod why;
 mod workflows;
-
-/// Says that this test checks nothing. The harness hides what `eprintln!` prints in a test that passes.
-fn skipped(why: &str) {
-    use std::io::Write as _;
-
-    let test = std::thread::current().name().unwrap_or("a test").to_owned();
-    writeln!(std::io::stderr(), "skipped {test}: {why}").expect("standard error is there");
-}
-
-fn has_git() -> bool {
-    let has_git = std::process::Command::new("git").arg("--version").output().is_ok();
-    if !has_git {
-        assert!(std::env::var_os("FIREDRILL_TEST_SERVERS_REQUIRED").is_none(), "git is required here");
-        skipped("git is not installed");
-    }
-    has_git
-}

@@ -35,12 +35,11 @@ fn a_sample_of_scenarios_passes_on_turmoil() {
     assert_pass_on_turmoil(&files);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn scenarios_pass_on_turmoil() {
     // Turmoil needs minutes for all of them, which are for the night.
-    let is_night = std::env::var_os("FIREDRILL_TEST_NIGHTLY").is_some();
-    let files = if is_night { common::scenarios() } else { common::telling() };
+    let files = if tier::is_nightly!() { common::scenarios() } else { common::telling() };
     assert_pass_on_turmoil(&files);
 }
 

@@ -109,8 +109,8 @@ fn mismatches(drills: &Drills, row: Row, column: usize, cases: &[Case]) -> Strin
     found
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn every_flag_is_honoured_or_reported() {
     let mut found = String::new();
     for (column, row) in rows().enumerate() {
@@ -134,8 +134,8 @@ fn every_flag_is_honoured_or_reported() {
     assert!(found.is_empty(), "{found}");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn every_key_is_honoured_or_reported() {
     let all: Vec<_> = rows().map(|row| (row, Drills::new(row, "keys"))).collect();
     let keys_of = |(row, drills): &(Row, Drills)| -> Vec<String> {

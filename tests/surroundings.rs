@@ -100,8 +100,8 @@ fn the_trace_shows_the_calls_of_every_process_and_changes_nothing() {
     }
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_thread_that_keeps_others_from_running_is_named_beside_the_story() {
     let folder = folder("computes");
     let drill = r#"name = 'computes'
@@ -143,11 +143,9 @@ assert prctl(22, ctypes.c_long(2), struct.pack('HP', len(rules), ctypes.addresso
 os.execv(sys.argv[2], sys.argv[2:])
 ";
 
+#[tier::needs(python)]
 #[test]
 fn programs_are_refused_where_the_time_stamp_counter_cannot_be_trapped() {
-    if !crate::stacks::has_python() {
-        return;
-    }
     let folder = folder("no-trap");
     fs::write(folder.join("drill.toml"), LOOKS).unwrap();
     fs::write(folder.join("looks.sh"), "true").unwrap();

@@ -501,8 +501,8 @@ fn every_oracle_alone_fires_when_the_core_is_broken_and_only_then() {
     fire_alone(if common::plays_all() { 1 } else { 24 });
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_larger_sample_of_oracles_fires_alone() {
     fire_alone(8);
 }

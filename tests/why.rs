@@ -54,13 +54,13 @@ fn check(row: &str) {
     );
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn the_published_answers_are_given_and_the_failures_go_away_without_the_steps_that_they_name() {
     let answers = include_str!("why-answers.txt");
     let rows: Vec<&str> = answers.lines().filter(|line| !line.starts_with('#')).collect();
     assert!(rows.len() >= 30);
-    let most = if std::env::var_os("FIREDRILL_TEST_NIGHTLY").is_some() { rows.len() } else { 3 };
+    let most = if tier::is_nightly!() { rows.len() } else { 3 };
     rows.into_iter().take(most).for_each(check);
 }
 
@@ -111,8 +111,8 @@ fn requests_to_the_store_are_in_the_story() {
     assert!(sent.is_some() && sent < done, "{sent:?}, {done:?}");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn faults_after_the_failure_neither_get_the_blame_nor_hide_its_cause() {
     let drill = r#"
         name = "later"

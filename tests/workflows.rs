@@ -139,12 +139,9 @@ impl Repository {
     }
 }
 
+#[tier::needs(git)]
 #[test]
 fn the_workflow_installs_from_where_the_binary_came_from() {
-    if !crate::has_git() {
-        return;
-    }
-
     let repository = Repository::new("source");
     let installed_from = |source: &str| {
         repository
@@ -173,12 +170,9 @@ fn the_workflow_installs_from_where_the_binary_came_from() {
     assert!(repository.installs().contains("FIREDRILL_GIT: set this repository variable"));
 }
 
+#[tier::needs(git)]
 #[test]
 fn init_says_what_would_keep_the_workflow_from_running() {
-    if !crate::has_git() {
-        return;
-    }
-
     let repository = Repository::new("obstacles");
     let manifest = "[package]\nname = 'mine'\n[dependencies]\nfiredrill-core.path = '/core'\nother.path = '../other'\n\
                     [dev-dependencies]\nfiredrill-host.path = '/host'\n";
@@ -195,12 +189,9 @@ fn init_says_what_would_keep_the_workflow_from_running() {
     assert!(!repository.sh("firedrill init").contains("working-directory"));
 }
 
+#[tier::needs(git)]
 #[test]
 fn init_refuses_a_test_target_or_a_commit_that_cannot_be_one() {
-    if !crate::has_git() {
-        return;
-    }
-
     let repository = Repository::new("refusals");
     repository.add_package("");
 
@@ -214,8 +205,8 @@ fn init_refuses_a_test_target_or_a_commit_that_cannot_be_one() {
     }
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn the_workflow_of_the_cluster_finds_a_failure_and_keeps_it() {
     let repository = Repository::new("cluster");
     repository.sh("firedrill init");
@@ -227,8 +218,8 @@ fn the_workflow_of_the_cluster_finds_a_failure_and_keeps_it() {
     assert!(finding.contains("--profile"), "{finding}");
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 fn the_workflow_of_a_program_is_red_until_the_fix() {
     let repository = Repository::new("program");
@@ -241,8 +232,8 @@ fn the_workflow_of_a_program_is_red_until_the_fix() {
     repository.job("schedule", &[]);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn the_workflow_of_a_state_machine_is_red_until_the_fix() {
     let repository = Repository::new("system");
     repository.add_package("");
@@ -283,8 +274,8 @@ mod orders {
 fn without_a_drill() {}
 "#;
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn the_workflow_of_turmoil_tests_is_red_until_the_fix() {
     let repository = Repository::new("turmoil");
     repository.add_package(

@@ -56,11 +56,11 @@ jobs:
       # The part `ext4` mounts a loop device, and `partition` needs a network namespace.
       options: --init --shm-size 1g --privileged
     timeout-minutes: 300
-    # One job would not finish all parts in time.
+    # One job would not finish all parts in time. The part `tests` takes longest, and has a job of its own.
     strategy:
       fail-fast: false
       matrix:
-        shard: [1, 2, 3]
+        shard: [tests, 1, 2, 3]
     steps:
       - uses: actions/checkout@v7
         with:
@@ -77,8 +77,13 @@ jobs:
       - name: Every third part
         shell: bash
         env:
-          SHARD: ${{ matrix.shard }}/${{ strategy.job-total }}
-        run: .ci/nightly --list | split --number="r/$SHARD" | xargs .ci/nightly
+          SHARD: ${{ matrix.shard }}
+        run: |
+          if [ "$SHARD" = tests ]; then
+            .ci/nightly tests
+          else
+            .ci/nightly --list | grep -vx tests | split --number="r/$SHARD/3" | xargs .ci/nightly
+          fi
       - uses: actions/upload-artifact@v7
         if: ${{ failure() }}
         with:

@@ -137,8 +137,8 @@ fn twice_compares_the_runs_of_every_drill() {
     );
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn the_shards_of_a_campaign_find_what_one_machine_would() {
     let folder = Folder::new("shards").drill("like", "answers_early", "");
     let found = |shard: &str| {
@@ -319,8 +319,8 @@ fn who_leaves_unasked_and_what_panics_is_named() {
     }
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_node_that_computes_without_end_is_reported_while_it_does() {
     let folder = Folder::new("loops").drill("drill", "loops", "");
     let mut process = folder.process("run");
@@ -404,8 +404,8 @@ fn a_path_that_leads_nowhere_is_shown_with_the_folder_it_counts_from() {
     }
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_campaign_ends_when_it_is_quiet_and_its_corpus_has_states_in_the_words_of_the_system() {
     let folder = Folder::new("corpus").drill("good", "none", "");
     let corpus = |more: &str| {

@@ -157,14 +157,14 @@ fn failures(defect: &str, seeds: u64) -> BTreeSet<Failure> {
         .collect()
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn nodes_that_differ_for_a_while_pass_if_they_agree_in_the_end() {
     assert_eq!(failures("none", 150), BTreeSet::new());
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn what_is_lost_or_never_told_fails() {
     let converges = BTreeSet::from([Failure::Invariant("converges".to_owned())]);
     assert_eq!(failures("tells_once", 150), converges);

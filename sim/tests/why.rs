@@ -111,8 +111,8 @@ fn says(why: &Value, words: &str) {
     assert!(why["summary"].to_string().contains(words), "{:#}", why["summary"]);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn of_hundreds_of_lost_messages_the_one_that_matters_is_named() {
     let drill = "net.loss = \"33%\"\nconfig = { one = 191, many = 0 }";
     let answer = why("one", drill, 1);
@@ -125,16 +125,16 @@ fn of_hundreds_of_lost_messages_the_one_that_matters_is_named() {
     assert_eq!(why("one", drill, 3), answer);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn losses_that_add_up_have_no_single_moment() {
     let answer = why("many", "net.loss = \"50%\"\nconfig = { one = 0, many = 150 }", 2);
     says(&answer, "no single moment");
     assert_eq!(answer["jumps"], json!([]));
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn of_three_cuts_the_one_that_decides_is_named_with_the_moment_at_which_it_had_lasted_long_enough() {
     let cut = |at: u64, to: &str| {
         format!("[[step]]\nat = \"{at}s\"\ncut = {{ from = \"a\", to = \"{to}\" }}\nfor = \"6s\"\n")
@@ -148,8 +148,8 @@ fn of_three_cuts_the_one_that_decides_is_named_with_the_moment_at_which_it_had_l
     assert_eq!(jump["before"]["at_us"], 19_100_000);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn an_expectation_is_traced_to_the_kill_and_neither_to_its_restart_nor_to_the_step_that_it_counts_from() {
     let drill = "config = { one = 0, many = 0 }\n[[step]]\nat = \"7s\"\nkill = \"b\"\n[[step]]\nat = \"15s\"\nrestart = \"b\"\n\
                  [[step]]\nid = \"late\"\nat = \"20s\"\nkill = \"c\"\n\

@@ -38,8 +38,8 @@ fn what_init_writes_runs_at_once() {
     assert!(String::from_utf8_lossy(&nowhere.stderr).contains("cannot be written"));
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn no_drill_that_init_writes_has_a_warning() {
     let has_programs = cfg!(all(target_os = "linux", target_arch = "x86_64"));
     let programs = has_programs.then_some((&["init", "--program", "sleep 1000"][..], "."));

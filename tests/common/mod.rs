@@ -91,7 +91,7 @@ pub(crate) fn telling() -> Vec<PathBuf> {
 
 /// Whether to play everything there is, as `.ci/nightly` does.
 pub(crate) fn plays_all() -> bool {
-    std::env::var_os("FIREDRILL_TEST_ALL").is_some()
+    tier::is_nightly!()
 }
 
 /// Why an outcome is no pass, in a few lines; `None` when it is one.

@@ -89,8 +89,8 @@ fn type_of(command: &str, name: &str, documents: &[Value]) -> String {
     declared.to_owned()
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_reference_of_json_has_every_field_that_is_printed() {
     let (documents, mut page) = (documents(), HEAD.to_owned());
     let fields = |command: &str| -> BTreeSet<&str> {

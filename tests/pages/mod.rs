@@ -227,9 +227,9 @@ fn work_through(page: &str) -> (Vec<String>, usize) {
     (offences, ran)
 }
 
+#[tier::ci]
 #[cfg(unix)]
 #[test]
-#[ignore = "slow"]
 fn every_command_of_the_pages_does_what_it_says() {
     let pages: Vec<_> = pages().into_iter().filter(|page| page != FOR_ROOT).collect();
     let worked: Vec<_> = std::thread::scope(|scope| {

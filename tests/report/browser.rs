@@ -6,7 +6,7 @@ use std::process::{Child, ChildStdin, ChildStdout, Command, Stdio};
 
 use serde_json::{Value, json};
 
-/// Browsers by name, where `FIREDRILL_TEST_CHROMIUM` names none.
+/// The names that Chromium has in `PATH`.
 const NAMES: [&str; 4] = ["chromium", "chromium-browser", "google-chrome", "google-chrome-stable"];
 /// A browser that hangs is ended after this many seconds.
 const PATIENCE_S: &str = "120";
@@ -23,24 +23,16 @@ pub(crate) struct Browser {
     folder: PathBuf,
 }
 
-/// The browser of this machine; says so when there is none, and fails where it is required.
-fn find() -> Option<PathBuf> {
-    let named = std::env::var_os("FIREDRILL_TEST_CHROMIUM").map(PathBuf::from);
+fn find() -> PathBuf {
     let paths = std::env::var_os("PATH").unwrap_or_default();
-    let all = || std::env::split_paths(&paths).flat_map(|folder| NAMES.map(|name| folder.join(name)));
-    let found = named.or_else(|| all().find(|path| path.is_file()));
-    if found.is_none() {
-        let required = std::env::var_os("FIREDRILL_TEST_CHROMIUM_REQUIRED").is_some();
-        assert!(!required, "there is no Chromium on this machine, and it is required here: see .ci/chromium");
-        crate::skipped("there is no Chromium on this machine; .ci/chromium installs one");
-    }
-    found
+    let mut all = std::env::split_paths(&paths).flat_map(|folder| NAMES.map(|name| folder.join(name)));
+    all.find(|path| path.is_file()).expect("Chromium is not installed: run this test under .ci/servers")
 }
 
 impl Browser {
-    /// Starts a browser of its own; `None` where there is none. `name` tells its folder from that of other tests.
-    pub(crate) fn start(name: &str) -> Option<Self> {
-        let path = find()?;
+    /// Starts a browser of its own. `name` tells its folder from that of other tests.
+    pub(crate) fn start(name: &str) -> Self {
+        let path = find();
         let folder =
             Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("chromium-{name}-{}", std::process::id()));
         std::fs::create_dir_all(&folder).expect("a folder can be made");
@@ -72,7 +64,7 @@ impl Browser {
         for domain in ["Page", "Runtime", "Log"] {
             browser.call(&format!("{domain}.enable"), &json!({}));
         }
-        Some(browser)
+        browser
     }
 
     /// Opens a page from its text, with this behind its address, and waits until it has drawn itself.

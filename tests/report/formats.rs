@@ -35,8 +35,8 @@ fn at(event: &Value) -> u64 {
     event["ts"].as_u64().expect("a time")
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn every_arrow_has_its_beginning_then_its_end_each_at_a_slice() {
     for path in DRILLS {
         let (trace, _) = seen(path, &RunOptions::default());
@@ -66,8 +66,8 @@ fn every_arrow_has_its_beginning_then_its_end_each_at_a_slice() {
     }
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn slices_of_one_thread_never_overlap_and_every_thread_has_a_name() {
     for path in DRILLS {
         let events = events(path);
@@ -104,8 +104,8 @@ fn a_node_that_is_killed_is_drawn_with_its_state_its_faults_and_its_events() {
     insta::assert_snapshot!(lines.join("\n"));
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_pull_request_is_told_what_matters() {
     for path in DRILLS {
         let (trace, outcome) = seen(path, &RunOptions::default());
@@ -125,8 +125,8 @@ const LEFT_TO_THE_TIMELINE: [&str; 6] = [
 ];
 
 /// The timeline, the story and a drawing of one run have to agree.
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn timeline_trace_and_story_use_the_same_words() {
     for path in DRILLS.into_iter().chain(["gossip/graceful-leave.toml", "gossip/pause.toml"]) {
         let options = RunOptions::default();

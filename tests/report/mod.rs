@@ -1,7 +1,4 @@
 //! What can be shown of a run: the trace, and the page made from it.
-//!
-//! Pages are tested in the Chromium of this machine. Without one, those tests say that they were skipped; with
-//! `FIREDRILL_TEST_CHROMIUM_REQUIRED` set, that is a failure.
 
 mod browser;
 mod formats;

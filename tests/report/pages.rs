@@ -45,10 +45,10 @@ pub(super) fn seconds_seen(browser: &mut Browser) -> (f64, f64) {
     (seen[0].as_f64().unwrap_or(f64::NAN), seen[1].as_f64().unwrap_or(f64::NAN))
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_failover_can_be_pointed_at_filtered_searched_and_linked_to() {
-    let Some(mut browser) = Browser::start("failover") else { return };
+    let mut browser = Browser::start("failover");
     let html = drawn("issuance/failover-drill.toml", &RunOptions::default());
     browser.open("failover", &html, "");
     assert_eq!(browser.ask("document.querySelector('.verdict').innerText"), json!("✓ PASS"));
@@ -89,10 +89,10 @@ fn a_failover_can_be_pointed_at_filtered_searched_and_linked_to() {
     assert_eq!(browser.errors, [""; 0]);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_broken_invariant_is_marked_with_its_two_facts() {
-    let Some(mut browser) = Browser::start("broken") else { return };
+    let mut browser = Browser::start("broken");
     let refutation = sabotage::find("refutation").expect("the guard exists");
     let options = RunOptions { sabotage: Some(refutation), ..RunOptions::default() };
     browser.open("broken", &drawn("gossip/clock-back-restart.toml", &options), "");
@@ -107,10 +107,10 @@ fn a_broken_invariant_is_marked_with_its_two_facts() {
 }
 
 /// Pictures are kept beside the tests' other files, for people to look at.
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn clusters_of_any_size_are_drawn_without_an_error() {
-    let Some(mut browser) = Browser::start("sizes") else { return };
+    let mut browser = Browser::start("sizes");
     for (name, path) in [
         ("3", "netting/owner-dies-settling.toml"),
         ("5", "issuance/failover-5.toml"),
@@ -161,10 +161,10 @@ fn the_command_writes_pages_and_ends_as_the_run_did() {
     assert!(code == Some(2) && errors.contains("cannot be written"), "{errors}");
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_campaign_is_drawn_with_what_failed_and_what_was_reached() {
-    let Some(mut browser) = Browser::start("campaign") else { return };
+    let mut browser = Browser::start("campaign");
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("campaign");
     let page = folder.with_extension("html");
     let (to, keep) = (page.to_string_lossy(), folder.to_string_lossy());
@@ -189,8 +189,8 @@ fn a_campaign_is_drawn_with_what_failed_and_what_was_reached() {
     assert_eq!(browser.errors, [""; 0]);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn the_same_run_gives_the_same_bytes() {
     let options = RunOptions::default();
     let path = "netting/owner-dies-settling.toml";
@@ -225,10 +225,10 @@ fn decoded(text: &str) -> Vec<u8> {
     letters.chunks(4).flat_map(four).collect()
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn the_chance_of_failure_is_drawn_above_the_lanes_and_a_jump_leads_to_its_event() {
-    let Some(mut browser) = Browser::start("why") else { return };
+    let mut browser = Browser::start("why");
     let file = Path::new(env!("CARGO_TARGET_TMPDIR")).join("why-page.html");
     let line = "why scenarios/gossip/clock-back-restart.toml --sabotage refutation --moments 4 --futures 30 --report";
     let ran = Command::new(env!("CARGO_BIN_EXE_firedrill")).args(line.split(' ')).arg(&file).output();
@@ -293,10 +293,10 @@ fn decided_by_the_restart() -> Why {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_page_of_why_tells_what_prepared_a_jump_and_each_line_leads_to_its_moment() {
-    let Some(mut browser) = Browser::start("chain") else { return };
+    let mut browser = Browser::start("chain");
     let path = "regressions/two-notes-and-no-seed.toml";
     let options = RunOptions { sabotage: sabotage::find("rumours_pushed"), ..RunOptions::default() };
     let (trace, outcome) = seen(path, &options);

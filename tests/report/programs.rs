@@ -5,9 +5,7 @@ use serde_json::json;
 
 use super::browser::Browser;
 use super::pages::{place, seconds_seen, text};
-use crate::stacks::{
-    Stack, answers_before_it_syncs, charges_twice, fears_two_faults, has_python, waits_for_a_job,
-};
+use crate::stacks::{Stack, answers_before_it_syncs, charges_twice, fears_two_faults, waits_for_a_job};
 
 fn open(browser: &mut Browser, stack: &Stack, command: &str) {
     let (_, _, err) = stack.call(command);
@@ -15,10 +13,10 @@ fn open(browser: &mut Browser, stack: &Stack, command: &str) {
     browser.open("page", &stack.read("page.html"), "");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_lost_write_is_on_its_lane_with_its_sync_and_the_operations_that_contradict_each_other() {
-    let Some(mut browser) = Browser::start("lost-write").filter(|_| has_python()) else { return };
+    let mut browser = Browser::start("lost-write");
     open(&mut browser, &answers_before_it_syncs(), "report stack.toml -o page.html");
     assert!(text(&mut browser, "#cause").contains("answers at port 9000 while that is not durable"));
     let headline = text(&mut browser, ".broken h2");
@@ -46,19 +44,19 @@ fn a_lost_write_is_on_its_lane_with_its_sync_and_the_operations_that_contradict_
     assert_eq!(browser.errors, [""; 0]);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_messages_about_what_the_verdict_names_are_among_the_causes() {
-    let Some(mut browser) = Browser::start("messages").filter(|_| has_python()) else { return };
+    let mut browser = Browser::start("messages");
     open(&mut browser, &charges_twice(), "report stack.toml -o page.html");
     assert!(text(&mut browser, "#cause").contains("to bank: charge ann-7 key=3"));
     assert_eq!(browser.errors, [""; 0]);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_page_of_an_app_states_its_failure_and_its_cause_in_the_words_of_an_app() {
-    let Some(mut browser) = Browser::start("half-open").filter(|_| has_python()) else { return };
+    let mut browser = Browser::start("half-open");
     open(&mut browser, &waits_for_a_job("epoll", "restart = 'broker'"), "report stack.toml -o page.html");
 
     assert!(text(&mut browser, ".broken h2").ends_with("which exits with code 1"));
@@ -78,10 +76,10 @@ name = 'the books balance'
 after_recovery = 'echo 3 cents are missing; false'
 ";
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_long_log_follows_the_time_axis_and_can_be_searched() {
-    let Some(mut browser) = Browser::start("log") else { return };
+    let mut browser = Browser::start("log");
     open(&mut browser, &Stack::new(CHATTY), "report stack.toml -o page.html");
     let broken = text(&mut browser, ".broken");
     assert!(
@@ -110,10 +108,10 @@ fn a_long_log_follows_the_time_axis_and_can_be_searched() {
     assert_eq!(browser.errors, [""; 0]);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_campaign_lists_its_properties_and_its_failures() {
-    let Some(mut browser) = Browser::start("properties") else { return };
+    let mut browser = Browser::start("properties");
     let checks = "[[check]]\nname = 'it runs'\nafter_recovery = 'true'\n[[check]]\nname = 'it balances'\nafter_recovery = 'false'\n";
     let stack = Stack::new(&format!("[service.app]\nprogram = 'sleep 1000'\n{checks}"));
     open(&mut browser, &stack, "fuzz stack.toml --seeds 0..3 --report page.html");
@@ -123,10 +121,10 @@ fn a_campaign_lists_its_properties_and_its_failures() {
     assert_eq!(browser.errors, [""; 0]);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_page_of_a_campaign_shows_what_was_survived_and_links_each_failing_cell_to_its_drill() {
-    let Some(mut browser) = Browser::start("survival") else { return };
+    let mut browser = Browser::start("survival");
     open(
         &mut browser,
         &fears_two_faults(),

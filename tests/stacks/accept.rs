@@ -1,7 +1,7 @@
 //! From a first campaign to a green one: `init` for a web service, the first new error of a failure, and `fuzz --accept`.
 
 use super::situations::{cells, edited};
-use super::{Stack, assert_has, has_python, works};
+use super::{Stack, assert_has};
 
 /// Two bugs that fail one check: `app` is damaged by a stop and by a crash, and says so in other words. It always complains of its cache.
 const APP: &str = "echo 'error: the cache is cold'
@@ -81,13 +81,9 @@ fn a_longer_wait_is_advised_only_if_it_could_help() {
     assert!(!fact("dependency = true", "echo 3 left").contains("settle_within"));
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_ready_made_database_is_made_read_only_and_the_failure_counts_only_with_the_key() {
-    if !works("redis-server --version") {
-        return;
-    }
-
     let app =
         "while sleep 0.5; do timeout 1 redis-cli -h db set key 1 2>&1 | grep READONLY && touch broken; done";
     let campaign = |key: &str, exit_code| {
@@ -123,10 +119,13 @@ fn init_writes_a_web_service_that_runs() {
 
     assert_eq!(stack.call("init --force --program ./web --jobs").0, 0);
     assert_eq!(stack.call("validate stack.toml").0, 0);
+}
 
-    if has_python() && works("curl --version") {
-        assert_eq!(stack.call("init --force --program ./web --port 3000 --visit").0, 0);
-        let stack = edited(stack, "./web", "python3 -S -m http.server 3000");
-        assert_has(&stack.run(0)["warnings"], "writes are not judged");
-    }
+#[tier::needs(curl, python)]
+#[test]
+fn the_web_service_that_init_writes_passes_with_a_real_server() {
+    let stack = Stack::new("");
+    assert_eq!(stack.call("init --force --program ./web --port 3000 --visit").0, 0);
+    let stack = edited(stack, "./web", "python3 -S -m http.server 3000");
+    assert_has(&stack.run(0)["warnings"], "writes are not judged");
 }

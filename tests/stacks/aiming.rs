@@ -31,8 +31,8 @@ fn a_step_fires_at_the_very_call() {
     assert_eq!(counts("{ call = 'any', nth = 2, on = 'db' }"), (0, 0, 0));
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_breakpoint_counts_from_the_step_before_unless_it_has_a_moment() {
     let second = |from: &str| {
         let steps = format!(
@@ -43,6 +43,7 @@ fn a_breakpoint_counts_from_the_step_before_unless_it_has_a_moment() {
     assert_eq!((second(""), second(", from = '1s'")), (Some('3'), Some('1')));
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_step_fires_between_an_answer_and_the_next_sync() {
     let server = "import os, socket
@@ -54,11 +55,9 @@ while client := listener.accept()[0]:
 client.user.program = '''python3 -c \"import socket, time; time.sleep(1); print(socket.create_connection(('db', 9000)).recv(9))\"'''
 step = [{ when = { call = 'answer', port = 9000 }, kill = 'there' }, { after = '1s', restart = 'db' }]",
     );
-    if super::has_python() {
-        let run = stack.with("server.py", server).run(0);
-        assert_eq!((lines(&run, "b'done'").len(), lines(&run, "answered").len()), (1, 1), "{run}");
-        assert!(lines(&run, "answered")[0].ends_with("has answered on port 9000"));
-    }
+    let run = stack.with("server.py", server).run(0);
+    assert_eq!((lines(&run, "b'done'").len(), lines(&run, "answered").len()), (1, 1), "{run}");
+    assert!(lines(&run, "answered")[0].ends_with("has answered on port 9000"));
 }
 
 #[test]
@@ -78,8 +77,8 @@ fn a_wrong_breakpoint_or_tuning_is_refused() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn aimed_faults_find_a_window_in_which_no_time_passes() {
     let fuzz = |how, aim: bool| {
         let stack = replaces(how, &format!("fuzz = {{ faults = ['crash'], aim = {aim} }}"));
@@ -98,8 +97,8 @@ fn shortened(stack: Stack, time_limit: &str) -> Stack {
     stack.with("stack.toml", &text)
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn each_crash_point_is_tried_with_unsynced_data_lost_kept_and_torn_and_its_finding_replays() {
     // The only crash point is a write of two sectors. The program fails if it finds just so many of the new bytes.
     for (run, new_bytes) in [(1, 0), (2, 1024), (3, 512)] {
@@ -118,8 +117,8 @@ fn each_crash_point_is_tried_with_unsynced_data_lost_kept_and_torn_and_its_findi
     }
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn every_crash_point_is_tried_and_counted() {
     // Twice: create, write, sync, rename, and the sync of the directory.
     let stack = shortened(replaces("mv new state; sync .", ""), "2s");
@@ -140,8 +139,8 @@ fn every_crash_point_is_tried_and_counted() {
     assert!(stack.call("fuzz stack.toml --crash-points").2.contains("fails without a crash"));
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_campaign_passes_over_known_failures_and_says_so() {
     let fuzz = |known: &str| {
         let stack = replaces(IN_TWO_STEPS, &format!("fuzz = {{ faults = ['crash'], known = ['{known}'] }}"));

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{IDLE, NO_REQUESTS, Stack, assert_has, has_python, lines};
+use super::{IDLE, NO_REQUESTS, Stack, assert_has, lines};
 
 /// `say TYPE MESSAGE CONDITION [MORE]`
 const SAY: &str = r#"say() {
@@ -86,16 +86,14 @@ for way in truncated, overwritten, read_back, two_processes, unlinked, renamed, 
 time.sleep(1000)
 "#;
 
+#[tier::needs(python)]
 #[test]
 fn an_assertion_counts_however_it_is_written_and_whatever_becomes_of_its_file() {
-    if has_python() {
-        let run = Stack::new("service.a.program = 'python3 -S app.py'").with("app.py", WAYS_TO_WRITE).run(0);
+    let run = Stack::new("service.a.program = 'python3 -S app.py'").with("app.py", WAYS_TO_WRITE).run(0);
 
-        for way in
-            WAYS_TO_WRITE.lines().filter_map(|line| line.strip_prefix("def ")?.strip_suffix("(fd, line):"))
-        {
-            assert_has(&run["basis"]["properties"], way);
-        }
+    for way in WAYS_TO_WRITE.lines().filter_map(|line| line.strip_prefix("def ")?.strip_suffix("(fd, line):"))
+    {
+        assert_has(&run["basis"]["properties"], way);
     }
 }
 

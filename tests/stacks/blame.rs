@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::{IDLE, Stack, assert_has, has_python, lines};
+use super::{IDLE, Stack, assert_has, lines};
 
 #[track_caller]
 fn fact(stack: &Stack, exit_code: i32) -> Value {
@@ -53,13 +53,9 @@ fn a_crash_loop_ends_the_set_up_after_a_few_exits() {
     Stack::new(&format!("{worker}start_within = '3min'")).with("worker.sh", eighth_attempt).run(0);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_program_may_exit_until_a_slow_server_answers() {
-    if !has_python() {
-        return;
-    }
-
     let file = "[service.app]\nprogram = 'bash -ec \": </dev/tcp/db/9000; exec sleep 1000\"'\nrestart = 'always'\n\
                 [service.db]\nprogram = 'python3 -S db.py'\nready.port = 9000\n";
     let db =
@@ -118,12 +114,11 @@ fn a_step_without_a_target_says_why() {
     );
 }
 
+#[tier::needs(python)]
 #[test]
 fn of_chained_exceptions_the_last_one_is_the_reason() {
-    if super::has_python() {
-        let run = Stack::new("service.app.program = 'python3 -S app.py'")
-            .with("app.py", "import time\ntime.sleep(3)\ntry:\n    {}[0]\nexcept KeyError:\n    int('x')")
-            .run(1);
-        assert_has(&run["violation"]["fact"], "ValueError");
-    }
+    let run = Stack::new("service.app.program = 'python3 -S app.py'")
+        .with("app.py", "import time\ntime.sleep(3)\ntry:\n    {}[0]\nexcept KeyError:\n    int('x')")
+        .run(1);
+    assert_has(&run["violation"]["fact"], "ValueError");
 }

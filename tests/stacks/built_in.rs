@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use super::situations::{cells, edited};
-use super::{IDLE, Stack, assert_has, has_python, lines, works};
+use super::{IDLE, Stack, assert_has, lines};
 
 /// `examples/notes`, with one of its bugs.
 fn notes(bug: &str) -> Stack {
@@ -19,13 +19,9 @@ fn notes(bug: &str) -> Stack {
 /// Jobs are lines of a file on the client's own host.
 const JOBS: &str = "[jobs]\nsubmit = 'echo {id} >>jobs.txt'\ncount = 'cat jobs.txt'\nsetup = ': >jobs.txt'\ndelivery = 'exactly-once'\n";
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn each_planted_bug_of_the_notes_fails_its_check() {
-    if !has_python() || !works("curl --version") {
-        return;
-    }
-
     for (bug, check) in [
         ("lost", "acknowledged writes last"),
         ("half", "an unacknowledged write is whole or absent"),
@@ -36,13 +32,9 @@ fn each_planted_bug_of_the_notes_fails_its_check() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_correct_notes_get_judged_cells_without_a_client_or_a_check() {
-    if !has_python() || !works("curl --version") {
-        return;
-    }
-
     let report = notes("").json("fuzz stack.toml --faults kill --seeds 0..4", 0);
     assert_has(&report["survival"]["controls"], "acknowledged writes last");
     assert!(cells(&report, "survived").contains(&"store power loss".to_owned()), "{report}");
@@ -53,12 +45,9 @@ fn the_correct_notes_get_judged_cells_without_a_client_or_a_check() {
     assert!(!cells(&report, "survived").contains(&"store power loss".to_owned()), "{report}");
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_har_file_goes_only_to_the_service_and_its_credentials_are_masked() {
-    if !has_python() {
-        return;
-    }
-
     let server = "from http.server import *
 class Handler(BaseHTTPRequestHandler):
     def do_GET(self):
@@ -92,12 +81,9 @@ HTTPServer(('', 8000), Handler).serve_forever()";
     }
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_command_that_sends_nothing_to_the_service_is_told_its_address() {
-    if !has_python() {
-        return;
-    }
-
     let web = "service.web = { program = 'python3 -S -m http.server 8080', ready.port = 8080 }";
     let run = Stack::new(&format!("{web}\nvisit.command = 'true'")).run(3);
     assert_has(

@@ -52,8 +52,8 @@ fn a_campaign_sets_up_once_for_each_job() {
     assert_eq!(stack.read("calls.txt").matches("mkdir(\"made-by-setup").count(), 2);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn shrinking_does_not_leave_a_host_down_to_fail_a_check() {
     let stack = Stack::new(
         "service.db.program = 'python3 -m http.server -d /run'
@@ -63,8 +63,6 @@ check = [{ name = 'the data is kept', after_recovery = 'python3 get.py' }]
 step = [{ at = '1s', kill = 'db' }, { at = '2s', restart = 'down' }]",
     );
     let get = "import socket\ns = socket.create_connection(('db', 8000), 1)\ns.send(b'GET /data HTTP/1.0\\r\\n\\r\\n')\nassert b'200' in s.recv(12)";
-    if super::has_python() {
-        let (code, small, err) = stack.with("get.py", get).call("shrink stack.toml");
-        assert!(code == 0 && small.contains("restart = \"down\""), "{small}{err}");
-    }
+    let (code, small, err) = stack.with("get.py", get).call("shrink stack.toml");
+    assert!(code == 0 && small.contains("restart = \"down\""), "{small}{err}");
 }

@@ -2,7 +2,7 @@
 
 use std::process::Command;
 
-use super::{Stack, has_python};
+use super::Stack;
 
 /// A store of registers with a log. `late` answers before it syncs, and `cache` serves its copy when it cannot reach `kv-0`.
 const STORE: &str = r#"
@@ -75,12 +75,9 @@ pub(super) fn assert_in_order(text: &str, parts: &[&str]) {
     }
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_lost_write_is_told_with_its_bytes_its_sync_and_the_answer_before_it() {
-    if !has_python() {
-        return;
-    }
     let stack = answers_before_it_syncs();
     let story = said(&stack, "explain stack.toml", 1);
     let lost = [
@@ -110,22 +107,20 @@ fn a_lost_write_is_told_with_its_bytes_its_sync_and_the_answer_before_it() {
     assert!(!why.contains("decided by step 4"), "{why}");
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn the_luck_of_a_power_loss_is_not_blamed_on_the_restart() {
-    if has_python() {
-        let stack = store(
-            "late",
-            1,
-            "{ when = { call = 'sync', nth = 9 }, kill = 'kv' }, { after = '200ms', restart = 'kv' }",
-        );
-        let text = stack.read("stack.toml").replace("'5s'", "'2s'");
-        let stack = stack.with("stack.toml", &text);
-        let seed = stack.json("run stack.toml --seeds 0..20", 1)["seed"].clone();
-        let why = said(&stack, &format!("why stack.toml --seed {seed} --moments 4 --futures 40"), 1);
-        assert_in_order(&why, &["It needs step 1", "The luck is in what the fault left on the disk"]);
-        assert!(!why.contains("too late"), "{why}");
-    }
+    let stack = store(
+        "late",
+        1,
+        "{ when = { call = 'sync', nth = 9 }, kill = 'kv' }, { after = '200ms', restart = 'kv' }",
+    );
+    let text = stack.read("stack.toml").replace("'5s'", "'2s'");
+    let stack = stack.with("stack.toml", &text);
+    let seed = stack.json("run stack.toml --seeds 0..20", 1)["seed"].clone();
+    let why = said(&stack, &format!("why stack.toml --seed {seed} --moments 4 --futures 40"), 1);
+    assert_in_order(&why, &["It needs step 1", "The luck is in what the fault left on the disk"]);
+    assert!(!why.contains("too late"), "{why}");
 }
 
 /// A bank, and a payer that sends each of its orders once, but for one.
@@ -148,32 +143,28 @@ pub(crate) fn charges_twice() -> Stack {
     Stack::new(file).with("pay.py", PAYMENTS).with("audit.sh", "echo ann-7 was charged twice; false")
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn the_id_in_a_verdict_is_followed_through_the_traffic() {
-    if has_python() {
-        let story = said(&charges_twice(), "explain stack.toml", 1);
-        let way = [
-            "payer to bank: charge ann-7 key=1",
-            "bank to payer: charged ann-7",
-            "payer to bank: charge ann-7 key=3",
-        ];
-        assert_in_order(&story, &way);
-        assert!(!["ann-70", "ann-8", "last lines"].iter().any(|other| story.contains(other)), "{story}");
-    }
+    let story = said(&charges_twice(), "explain stack.toml", 1);
+    let way = [
+        "payer to bank: charge ann-7 key=1",
+        "bank to payer: charged ann-7",
+        "payer to bank: charge ann-7 key=3",
+    ];
+    assert_in_order(&story, &way);
+    assert!(!["ann-70", "ann-8", "last lines"].iter().any(|other| story.contains(other)), "{story}");
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_stale_read_is_told_with_whom_its_node_had_not_heard_from() {
-    if has_python() {
-        let stack = store("cache", 2, "{ at = '2s', partition = [['kv-0'], ['kv-1']], for = '2s' }");
-        let cause = stack.json("explain stack.toml", 1)["cause"].clone();
-        assert_in_order(
-            cause["silence"].as_str().unwrap_or_default(),
-            &["kv-1 answered the read at", "nothing from kv-0 since 1."],
-        );
-    }
+    let stack = store("cache", 2, "{ at = '2s', partition = [['kv-0'], ['kv-1']], for = '2s' }");
+    let cause = stack.json("explain stack.toml", 1)["cause"].clone();
+    assert_in_order(
+        cause["silence"].as_str().unwrap_or_default(),
+        &["kv-1 answered the read at", "nothing from kv-0 since 1."],
+    );
 }
 
 #[test]
@@ -212,29 +203,20 @@ fn a_node_that_hangs_shows_what_its_threads_wait_for() {
     assert_in_order(&story, &["waits in wait4 for a child", "waits in read for pipe", "read in libc.so.6"]);
 }
 
+#[tier::needs(python)]
 #[test]
 fn final_reads_may_take_longer_than_the_recovery_while_they_get_on() {
-    if has_python() {
-        let more =
-            "[clients]\nkeys = 100\nevery = '20ms'\npatience = '1s'\n[liveness]\nsettle_within = '2s'\n";
-        let stack = store("sound", 1, "");
-        let slow = stack.read("store.py").replace("    if verb == \"get\": return", "    if os.path.exists('/run/drill-over'): __import__('time').sleep(0.1)\n    if verb == \"get\": return");
-        let text = stack.read("stack.toml") + more;
-        let run = stack.with("store.py", &slow).with("stack.toml", &text).run(0);
-        assert!(
-            run["numbers"]["simulated_us"].as_u64() > Some(12_000_000),
-            "{}",
-            run["numbers"]["simulated_us"]
-        );
-    }
+    let more = "[clients]\nkeys = 100\nevery = '20ms'\npatience = '1s'\n[liveness]\nsettle_within = '2s'\n";
+    let stack = store("sound", 1, "");
+    let slow = stack.read("store.py").replace("    if verb == \"get\": return", "    if os.path.exists('/run/drill-over'): __import__('time').sleep(0.1)\n    if verb == \"get\": return");
+    let text = stack.read("stack.toml") + more;
+    let run = stack.with("store.py", &slow).with("stack.toml", &text).run(0);
+    assert!(run["numbers"]["simulated_us"].as_u64() > Some(12_000_000), "{}", run["numbers"]["simulated_us"]);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_truncation_and_a_write_that_never_left_memory_are_told_as_such() {
-    if !has_python() {
-        return;
-    }
     let steps = "{ when = { call = 'truncate', nth = 9 }, kill = 'kv' }, { after = '1s', restart = 'kv' }";
     let stack = store("truncates", 1, steps);
     let is_told = |seed: u64| {
@@ -270,21 +252,19 @@ fn a_thread_that_is_stuck_is_shown_whatever_fails() {
     assert_in_order(waits[0]["threads"][0]["state"].as_str().unwrap(), &["a lock on state"]);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn every_crash_point_of_a_server_with_built_in_clients_comes_again() {
-    if has_python() {
-        let stack = store("sound", 1, "");
-        let text = stack.read("stack.toml").replace("'5s'", "'300ms'");
-        let stack = stack
-            .with("store.py", &STORE.replace("data = dict", "os.write(log, b'\\n')\ndata = dict"))
-            .with("stack.toml", &text);
+    let stack = store("sound", 1, "");
+    let text = stack.read("stack.toml").replace("'5s'", "'300ms'");
+    let stack = stack
+        .with("store.py", &STORE.replace("data = dict", "os.write(log, b'\\n')\ndata = dict"))
+        .with("stack.toml", &text);
 
-        // Whether a call comes again does not depend on the pass.
-        let points = &stack.json("fuzz stack.toml --crash-points --seeds 0", 0)["mix"]["crash_points"];
-        let report = stack.json(&format!("fuzz stack.toml --crash-points --seeds 0..{points}"), 0);
-        assert!(report["played"].as_u64() > Some(5) && report["basis"]["incomplete"] == 0, "{report}");
-    }
+    // Whether a call comes again does not depend on the pass.
+    let points = &stack.json("fuzz stack.toml --crash-points --seeds 0", 0)["mix"]["crash_points"];
+    let report = stack.json(&format!("fuzz stack.toml --crash-points --seeds 0..{points}"), 0);
+    assert!(report["played"].as_u64() > Some(5) && report["basis"]["incomplete"] == 0, "{report}");
 }
 
 #[test]

@@ -5,8 +5,8 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use super::images::{has_busybox, printed};
-use super::{Stack, assert_has, works};
+use super::images::printed;
+use super::{Stack, assert_has};
 
 const PASSWORD: &str = "hunter2-of-env";
 
@@ -26,12 +26,9 @@ pub(super) fn volume(target: &str, is_read_only: bool) -> Value {
     json!([{ "type": "volume", "source": "static", "target": target, "read_only": is_read_only }])
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn a_one_shot_service_hands_its_volume_on() {
-    if !has_busybox() {
-        return;
-    }
-
     let after = json!({ "collect": { "condition": "service_completed_successfully" } });
     let services = json!({
         "collect": service("sleep 3; echo made >/app/new; rm /app/two", json!({ "volumes": volume("/app", false) })),
@@ -42,12 +39,9 @@ fn a_one_shot_service_hands_its_volume_on() {
     assert_eq!(printed(&run), ["0 proxy modules new made packed", "1 proxy modules new made packed"]);
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn a_key_that_is_not_simulated_is_an_error_unless_the_drill_accepts_that() {
-    if !has_busybox() {
-        return;
-    }
-
     let services = json!({ "web": service("sleep 100", json!({ "network_mode": "host", "tty": true })) });
     let refused = stack(&services, "");
     refused.assert_refused("run stack.toml", "`network_mode` of the service `web` is not simulated");
@@ -80,12 +74,9 @@ fn assert_keeps_password(stack: &Stack) {
     assert_eq!(said.lines().find(|line| line.contains(PASSWORD)), None);
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn values_of_the_env_file_stay_out_of_findings_artifacts_and_pages() {
-    if !has_busybox() {
-        return;
-    }
-
     let script = format!(
         "test ! -e /used || {{ echo wrong {PASSWORD}; exit 1; }}; touch /used; sync; sleep 1000; echo $URL"
     );
@@ -98,13 +89,9 @@ fn values_of_the_env_file_stay_out_of_findings_artifacts_and_pages() {
         .assert_refused("run stack.toml", "db --password *** cannot be loaded");
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn init_writes_a_drill_of_a_compose_file() {
-    if !has_busybox() || !works("docker compose version || docker-compose version") {
-        return;
-    }
-
     let stack = Stack::new("")
         .with("compose.yaml", include_str!("compose.yaml"))
         .with(".env", &format!("PASSWORD={PASSWORD}\n"))
@@ -133,12 +120,9 @@ fn init_writes_a_drill_of_a_compose_file() {
     assert_has(&stack.with(".env", "").run(0)["basis"], "the variable PASSWORD is not set");
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn init_does_not_take_mounted_code_for_a_dependency_and_its_drill_says_that_it_checks_no_data() {
-    if !has_busybox() {
-        return;
-    }
-
     let source = json!([{ "type": "bind", "source": ".", "target": "/src", "read_only": true }]);
     let mut services = json!({
         "db": service("sleep 100", json!({ "volumes": source })),
@@ -177,12 +161,9 @@ fn init_aims_a_visit_at_the_application_of_a_compose_file() {
     assert!(stack.read("visit.sh").contains("url=http://shop:3000"));
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn common_mistakes_get_advice() {
-    if !has_busybox() {
-        return;
-    }
-
     let after = json!({ "migrate": { "condition": "service_started" } });
     let services = json!({ "migrate": service("true", json!({})), "worker": service("sleep 100", json!({ "depends_on": after })) });
     assert_has(&stack(&services, "").run(3)["violation"], "`ends = true`");
@@ -249,25 +230,18 @@ fn init_recognises_one_shot_services_and_tools() {
     assert!(stack.read("stack.toml").contains("[service.schema]\nends = true"));
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn an_omitted_service_may_keep_the_keys_that_init_wrote() {
-    if !has_busybox() {
-        return;
-    }
-
     let after = json!({ "tool": { "condition": "service_started" } });
     let services = json!({ "tool": service("false", json!({})), "web": service("sleep 100", json!({ "depends_on": after })) });
 
     stack(&services, "omit = ['tool']\n[service.tool]\ndependency = true").run(0);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_workflow_provides_the_variables_and_the_images() {
-    if !works("docker compose version || docker-compose version") {
-        return;
-    }
-
     let stack = Stack::new("")
         .with("compose.yaml", "services: { web: { build: ., env_file: app.env } }")
         .with("docker-compose.override.yml", "services: { db: { image: postgres } }")

@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 
 use super::compose::{service, stack};
-use super::images::{has_busybox, printed};
+use super::images::printed;
 use super::{Stack, assert_has};
 
 const RESTART_DB: &str = "[[step]]\nat = '1s'\nrestart = 'db'";
@@ -18,12 +18,9 @@ fn health(script: &str, interval: &str) -> Value {
     json!({ "test": ["CMD-SHELL", script], "interval": interval })
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn the_drill_waits_for_a_listener_that_others_can_reach() {
-    if !has_busybox() {
-        return;
-    }
-
     let script = "timeout 20 httpd -f -p 127.0.0.1:80 || httpd -f";
 
     for (keys, exposed) in [
@@ -37,12 +34,9 @@ fn the_drill_waits_for_a_listener_that_others_can_reach() {
     }
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn a_listener_has_to_return_only_if_it_was_ever_there() {
-    if !has_busybox() {
-        return;
-    }
-
     let exposed = |script| stack(&json!({ "db": service(script, json!({ "expose": [80] })) }), RESTART_DB);
 
     assert_has(&exposed("sleep 9999").run(0)["basis"], "went on without db");
@@ -52,12 +46,9 @@ fn a_listener_has_to_return_only_if_it_was_ever_there() {
     );
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn a_plain_depends_on_does_not_wait_for_health() {
-    if !has_busybox() {
-        return;
-    }
-
     let services = json!({
     "a": service("httpd -f", json!({ "healthcheck": health("nc b 80 </dev/null", "2s") })),
     "b": service("httpd -f", json!({ "depends_on": after("a", "started") })),
@@ -67,12 +58,9 @@ fn a_plain_depends_on_does_not_wait_for_health() {
     assert_has(&stack(&services, "").run(0)["timeline"], "took 4");
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn only_an_awaited_health_check_has_to_pass_and_it_gets_its_interval() {
-    if !has_busybox() {
-        return;
-    }
-
     let with = |check: Value, condition| {
         let db = service("sleep 9999", json!({ "healthcheck": check }));
         let web = service("sleep 9999", json!({ "depends_on": after("db", condition) }));
@@ -86,12 +74,9 @@ fn only_an_awaited_health_check_has_to_pass_and_it_gets_its_interval() {
     with(health("true", "5m0s"), "healthy").run(0);
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn a_service_that_loses_the_race_with_its_database_gets_one_more_start() {
-    if !has_busybox() {
-        return;
-    }
-
     let with = |script| {
         let db = service("sleep 5; httpd -f", json!({ "expose": [80] }));
         stack(
@@ -107,12 +92,9 @@ fn a_service_that_loses_the_race_with_its_database_gets_one_more_start() {
     assert_eq!(printed(&with("echo = start; echo failed; exit 7").run(3)).len(), 2);
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn restarts_back_off_up_to_their_limit() {
-    if !has_busybox() {
-        return;
-    }
-
     let script = "mkdir /once 2>/dev/null && sleep 1.1; echo = start; echo failed; test -e /run/drill-over; sleep 9999";
     let starts = |policy, code| {
         printed(&stack(&json!({ "a": service(script, json!({ "restart": policy })) }), "").run(code))
@@ -123,12 +105,9 @@ fn restarts_back_off_up_to_their_limit() {
     assert_eq!(starts("on-failure:2", 1).len(), 3);
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn a_program_that_drops_root_can_use_its_mounts() {
-    if !has_busybox() {
-        return;
-    }
-
     let mount = json!([{ "type": "bind", "source": ".", "target": "/src" }]);
     let script = "chmod 600 /src/key; su app -s /bin/sh -c 'echo = $(cat /src/key; touch /src/log /app/log 2>&1)'; sleep 100";
     let run =
@@ -137,12 +116,9 @@ fn a_program_that_drops_root_can_use_its_mounts() {
     assert_eq!(printed(&run), ["0 a read touch: /app/log: Permission denied"]);
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn an_empty_entry_point_removes_that_of_the_image() {
-    if !has_busybox() {
-        return;
-    }
-
     let services = json!({ "a": service("echo = own; sleep 100", json!({ "entrypoint": [""] })), "b": { "image": "image.tar", "entrypoint": [] } });
     let image =
         json!({ "Entrypoint": ["false"], "Cmd": ["sh", "-c", "sleep 0.5; echo = inherited; sleep 100"] });
@@ -150,12 +126,9 @@ fn an_empty_entry_point_removes_that_of_the_image() {
     assert_eq!(printed(&stack(&services, "").with_image(&image, "").run(0)), ["0 a own", "0 b inherited"]);
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn containers_have_the_names_that_compose_gives_them() {
-    if !has_busybox() {
-        return;
-    }
-
     let script = "echo = $(for n in test-db-1 test-db-2 test-db-3 test-web-1 own; do nslookup -type=a $n >/dev/null && echo $n; done); sleep 100";
     let services = json!({ "db": service("sleep 100", json!({ "scale": 2 })), "web": service(script, json!({ "container_name": "own" })) });
 
@@ -170,12 +143,9 @@ fn find_failed_restart(name: &str) -> (Stack, String) {
     (stack, artifact)
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn a_service_may_have_the_name_of_a_target() {
-    if !has_busybox() {
-        return;
-    }
-
     let idle = service("echo = up; sleep 100", json!({}));
     let steps = "[[step]]\nat = '1s'\nkill = 'next'\n[[step]]\nat = '2s'\nrestart = '@down'";
     let run = stack(&json!({ "2fa": idle, "down": idle, "next": idle }), steps).run(0);
@@ -186,12 +156,9 @@ fn a_service_may_have_the_name_of_a_target() {
     stack.json(&format!("replay {artifact}"), 0);
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn an_artifact_finds_its_image_after_the_project_is_renamed_and_rebuilt() {
-    if !has_busybox() {
-        return;
-    }
-
     let (stack, artifact) = find_failed_restart("web");
 
     let renamed =
@@ -203,12 +170,9 @@ fn an_artifact_finds_its_image_after_the_project_is_renamed_and_rebuilt() {
     stack.json(&format!("run {}", artifact.replace(".json", ".toml")), 0);
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn a_drill_of_0_1_3_runs_although_it_relied_on_waiting_for_health() {
-    if !has_busybox() {
-        return;
-    }
-
     let services = json!({
     "db": service("sleep 5; httpd -f", json!({ "healthcheck": health("nc localhost 80 </dev/null", "2s") })),
     "web": service("nc db 80 </dev/null; echo = connected; sleep 9999", json!({ "depends_on": after("db", "started") })),

@@ -1,6 +1,6 @@
 //! Drivers, and the one that `init` writes.
 
-use super::{IDLE, Stack, assert_has, has_python};
+use super::{IDLE, Stack, assert_has};
 
 /// A set in a file of the driver's own host. `before` comes before each reply.
 fn driven(before: &str) -> Stack {
@@ -35,11 +35,9 @@ fn a_driver_that_hangs_or_exits_leaves_its_operation_unknown_and_is_started_anew
     assert_has(&driven("echo no such table >&2; exit 1").run(3)["violation"]["fact"], "no such table");
 }
 
+#[tier::needs(python)]
 #[test]
 fn the_driver_of_init_has_a_case_for_every_operation() {
-    if !has_python() {
-        return;
-    }
     for workload in ["register", "cas-register", "set", "log", "queue", "bank", "lock", "list-append"] {
         let stack = Stack::new("");
         assert_eq!(stack.call(&format!("init --force --driver {workload}")).0, 0);

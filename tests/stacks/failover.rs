@@ -1,7 +1,7 @@
 //! Lost members, the verbs `failover` and `read_only`, and the signal of `stop`.
 
 use super::situations::{PYTHON, campaign, cells, counter, edited};
-use super::{IDLE, Stack, assert_has, has_python, lines, works};
+use super::{IDLE, Stack, assert_has, lines};
 
 #[test]
 fn checks_skip_as_many_members_as_a_service_may_lose() {
@@ -17,13 +17,9 @@ check = [{{ name = 'sound', on = '{on}', after_recovery = 'true' }}]"
     stack("'db-1'", "db-1").run(4);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_campaign_leaves_members_down_and_the_load_balancer_avoids_them() {
-    if !has_python() {
-        return;
-    }
-
     let stack = counter(&format!(
         "replicas = 2\nmay_lose = 1\n[client.user]\n[[check]]\nname = 'serves'\nafter_recovery = '{PYTHON} probe db'"
     ));
@@ -39,13 +35,9 @@ fn a_campaign_leaves_members_down_and_the_load_balancer_avoids_them() {
     assert_has(&campaign(&stack, "kill", 5, 0)["survival"], "add `may_lose`");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn after_a_failover_the_name_leads_to_the_same_data_and_the_old_address_is_silent() {
-    if !has_python() {
-        return;
-    }
-
     let script = format!(
         "{PYTHON} probe db; code=0; timeout 5 bash -c ': >/dev/tcp/10.0.0.1/9000' || code=$?; test $code = 124"
     );
@@ -58,8 +50,8 @@ fn after_a_failover_the_name_leads_to_the_same_data_and_the_old_address_is_silen
     stack.with("moved", &script).run(0);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn random_drills_fail_a_dependency_over_only_on_request() {
     let stack = Stack::new(&format!(
         "service.db = {{ {IDLE}, dependency = true, failover = true }}\ncheck = [{{ name = 'in place', after_recovery = 'test {{ip}} = 10.0.0.1' }}]"
@@ -73,8 +65,8 @@ fn random_drills_fail_a_dependency_over_only_on_request() {
     assert_eq!(stack.call("fuzz stack.toml --faults failover").0, 2);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_read_only_period_ends_whatever_happens_to_its_host_and_never_passes_untried() {
     let stack = |mode: &str, fault: &str| {
         Stack::new(&format!(
@@ -109,12 +101,10 @@ fn assert_is_read_only_for_a_while(name: &str, write: &str, error: &str) {
     assert_eq!(refusals.len(), 1, "{run}");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn redis_can_be_read_only() {
-    if works("redis-server --version") {
-        assert_is_read_only_for_a_while("redis", "redis-cli -e -h db set key 1", "READONLY");
-    }
+    assert_is_read_only_for_a_while("redis", "redis-cli -e -h db set key 1", "READONLY");
 }
 
 /// Sends the same requests to `db` in a read-only period, and to a service that is a replica of `db`. `more` sets that one up.
@@ -131,25 +121,17 @@ fn as_on_a_replica(name: &str, more: &str, client: &str, requests: &str) -> Stri
     lines(&run, "= ").join("\n")
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn read_only_redis_answers_as_a_replica_does() {
-    if !works("redis-server --version") {
-        return;
-    }
-
     let replica = "[service.replica]\nprogram = 'redis-server --replicaof db 6379 --protected-mode no'\ndepends_on = ['db']";
     let requests = "set a 1\nget a\nmulti\nincr a\nexec\neval \"return redis.pcall('del','a')\" 0\npublish news 1\nblpop jobs 1\nwait 0 1\n";
     assert_has(&as_on_a_replica("redis", replica, "redis-cli -h $1", requests).into(), "READONLY");
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn read_only_postgresql_answers_as_a_standby_does() {
-    if !works("psql --version") {
-        return;
-    }
-
     let replica = "bootstrap = \"psql -qc 'create table t (n serial)'\"
 setup = \"initdb -U postgres -A trust --no-sync >/dev/null; printf 'host %s all all trust\\\\n' all replication >>$PGDATA/pg_hba.conf\"
 [service.replica]\nuse = 'postgresql'\ndepends_on = ['db']\nsetup = 'pg_basebackup -h db -D $PGDATA -R -c fast --no-sync'";
@@ -161,8 +143,8 @@ insert into t default values;\nselect pg_is_in_recovery();\nshow in_hot_standby;
     assert_has(&answers.into(), "0A000");
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn read_only_mariadb_answers_as_a_replica_does() {
     let replica = "bootstrap = \"mariadb --no-defaults -h 127.0.0.1 -u app app -e 'create table t (n int)'\"
 [service.replica]\nuse = 'mariadb'\nbootstrap = \"\"\"mariadb --no-defaults -S /srv/mariadb/socket -u root app -e 'create table t (n int);
@@ -192,8 +174,8 @@ sleep 2; echo 'insert into t values (7);' | sql; wait"
     assert_eq!(lines(&run, "1007").len(), 1, "{:?}", lines(&run, ""));
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn sql_databases_can_be_read_only() {
     let psql = "psql -h db -U postgres";
     assert_is_read_only_for_a_while(
@@ -212,18 +194,15 @@ fn sql_databases_can_be_read_only() {
     assert_keeps_its_sessions_on_the_replica("mariadb", mariadb, "start transaction read write");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_clients_of_postgresql_get_57p01_when_it_stops() {
-    if works("psql --version") {
-        let stack = Stack::new(
-            "service.db.use = 'postgresql'\nclient.app.program = 'sh app'\nstep = [{ at = '1s', stop = 'db' }, { at = '3s', restart = 'down' }]",
-        );
-        let run = stack
-            .with("app", "! psql -h db -U postgres -v VERBOSITY=verbose -c 'select pg_sleep(60)'")
-            .run(0);
-        assert!(lines(&run, "57P01")[0].starts_with("1 app"), "{run}");
-    }
+    let stack = Stack::new(
+        "service.db.use = 'postgresql'\nclient.app.program = 'sh app'\nstep = [{ at = '1s', stop = 'db' }, { at = '3s', restart = 'down' }]",
+    );
+    let run =
+        stack.with("app", "! psql -h db -U postgres -v VERBOSITY=verbose -c 'select pg_sleep(60)'").run(0);
+    assert!(lines(&run, "57P01")[0].starts_with("1 app"), "{run}");
 }
 
 #[test]

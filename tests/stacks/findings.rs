@@ -56,8 +56,8 @@ fn the_printed_commands_lead_from_a_campaign_to_a_green_regression() {
     assert!(stack.json(&run, 0)["seeds_played"].as_u64() > Some(1));
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn causes_are_told_apart_and_known_hides_only_its_own() {
     let [crash, kill] = ["crash", "kill"].map(|verb| json!([{ "verb": verb, "target": "db" }]));
     let fuzz = |known: &str, exit_code| {
@@ -101,8 +101,8 @@ fn a_missing_trigger_makes_a_finding_stale_unless_it_can_do_without() {
     assert_has(&gives_up.json("run finding.toml", 0)["warnings"], "gave up");
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn jitter_finds_a_window_that_has_moved() {
     let finding = |top: &str, jitter| {
         let step = "step = [{ at = '1s', restart = 'db' }]";
@@ -125,8 +125,8 @@ fn jitter_finds_a_window_that_has_moved() {
     call(&stack, "explain finding.toml --seed 1", 0);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_restart_after_a_crash_is_a_power_loss_only_under_a_supervisor() {
     let needs = |restart: &str, program: &str| {
         let text = format!(
@@ -193,8 +193,8 @@ fn fails_tries_further_seeds_before_it_calls_a_defect_fixed() {
     assert!(call(&stack.with("db.sh", FIXED), "run known.toml", 1).contains("none of 19"));
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_faults_of_an_unshrunk_finding_are_not_presented_as_minimal() {
     let stack = locking("faults = ['power']");
     let report = stack.json("fuzz stack.toml --fail-fast", 1).to_string();
@@ -207,8 +207,8 @@ fn the_faults_of_an_unshrunk_finding_are_not_presented_as_minimal() {
     assert!(!call(&stack, "merge whole.json", 1).contains("or fewer faults"));
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn no_finding_replaces_another() {
     let stack = locking("faults = ['power']");
     let fuzz = |stack: &Stack| {

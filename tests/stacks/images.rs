@@ -4,7 +4,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use super::{Stack, assert_has, lines, works};
+use super::{Stack, assert_has, lines};
 
 const LAYER: &str = r#"
     rm -rf root; mkdir -p root/bin root/etc root/app/modules root/var root/run; cd root
@@ -17,10 +17,6 @@ const LAYER: &str = r#"
     chmod -R u=rwX,go=rX .
     eval "$0"
     tar -cf ../layer.tar --owner 0 --group 0 *; sha256sum ../layer.tar"#;
-
-pub(super) fn has_busybox() -> bool {
-    works("/bin/busybox true && ! ldd /bin/busybox")
-}
 
 impl Stack {
     fn shell(&self, script: &str, argument: &str) -> String {
@@ -63,12 +59,9 @@ pub(super) fn printed(run: &Value) -> Vec<String> {
     lines(run, "= ").iter().map(|line| line.replace("= ", "")).collect()
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn an_image_gives_its_command_environment_user_and_directory() {
-    if !has_busybox() {
-        return;
-    }
-
     let config = json!({
         "Entrypoint": ["sh", "-c", "echo = $0 $$ $PPID $(id -u) $(id -G) $PWD $HOME $A $(hostname)"],
         "Cmd": ["{node}"], "Env": ["A=image"], "User": "app", "WorkingDir": "/app",
@@ -88,12 +81,9 @@ fn an_image_gives_its_command_environment_user_and_directory() {
     );
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn only_the_image_and_the_mounts_are_there_and_writes_stay_inside() {
-    if !has_busybox() {
-        return;
-    }
-
     let text = "echo = $(ls /); test ! -e /drill -a ! -e /_cwd
         stat -c '= %h %Y %u' /app/two; echo changed >/app/two; echo = $(cat /app/modules/one)
         echo = $(cat /src/outside) $(ls /src/..); echo overwritten >/src/outside";
@@ -107,24 +97,18 @@ fn only_the_image_and_the_mounts_are_there_and_writes_stay_inside() {
     assert_eq!(stack.read("outside"), "real");
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn a_restart_empties_tmpfs_and_keeps_the_rest() {
-    if !has_busybox() {
-        return;
-    }
-
     let text = "echo = $(ls /run /data); touch /run/lost /data/kept; sync; exec sleep 100";
     let keys = "tmpfs = ['/var/run']\nrestart = 'always'\n[[step]]\nat = '1s'\ncrash = 'box'\n[[step]]\nat = '3s'\nrestart = 'box'";
     let run = script(text, keys).with_image(&json!({ "Volumes": { "/data": {} } }), "").run(0);
     assert_eq!(printed(&run), ["0 box /data: /run:", "2 box /data: kept /run:", "3 box /data: kept /run:"]);
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn the_first_process_adopts_orphans_and_gets_only_signals_that_it_handles() {
-    if !has_busybox() {
-        return;
-    }
-
     let text = "trap 'echo = stopped; exit' USR1; kill -TERM 1; kill -KILL 1
         (sh -c 'sleep 0.1; echo = $(grep PPid /proc/$$/status) >/proc/1/fd/1' >/dev/null &)
         sleep 100 & wait";
@@ -136,12 +120,9 @@ fn the_first_process_adopts_orphans_and_gets_only_signals_that_it_handles() {
     assert_has(&daemon.run(3)["violation"], "box exits with code 0");
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn root_has_the_capabilities_of_docker() {
-    if !has_busybox() {
-        return;
-    }
-
     let text =
         "echo = $(grep CapEff /proc/self/status) $(chown 5 /app && echo chown) $(hostname x && echo admin)";
     for (keys, expected) in
@@ -152,12 +133,9 @@ fn root_has_the_capabilities_of_docker() {
     }
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn the_name_server_knows_the_names_of_the_drill_and_denies_others() {
-    if !has_busybox() {
-        return;
-    }
-
     let text = "ask() { echo = $(nslookup $1 2>&1 | grep -o 'Address: 10.*\\|NXDOMAIN\\|refused\\| box$' | head -1); }
         ask BOX.; ask db.internal; ask $(hostname -i); ask nobody; sleep 3.5; ask box; exec sleep 100";
     let keys = "aliases = ['db.internal']\n[[step]]\nat = '2s'\ndns_failure = 'box'\nfor = '2s'";
@@ -169,12 +147,9 @@ fn the_name_server_knows_the_names_of_the_drill_and_denies_others() {
     assert!(printed(&run)[4..].iter().all(|line| line.ends_with("refused")), "{run}");
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn a_health_check_keeps_its_interval_and_needs_no_shell() {
-    if !has_busybox() {
-        return;
-    }
-
     let config = json!({ "Cmd": ["sleep", "1000"], "Healthcheck": { "Test": ["CMD", "cat", "/etc/passwd"], "Interval": 70_000_000_000_u64 } });
     let stack = |keys: &str, check: &str| {
         let text = format!(
@@ -197,12 +172,9 @@ fn a_health_check_keeps_its_interval_and_needs_no_shell() {
     stack("", "cat /app/two && cat /none").assert_refused("run stack.toml", "Without a shell");
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn what_a_container_cannot_have_is_refused() {
-    if !has_busybox() {
-        return;
-    }
-
     for (keys, message) in [
         ("user = 'nobody'", "/etc/passwd of the image has no `nobody`"),
         ("stop_signal = 'SIGNONE'", "is no signal"),
@@ -221,12 +193,9 @@ fn what_a_container_cannot_have_is_refused() {
     }
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn an_artifact_keeps_its_image_and_a_finding_follows_the_name() {
-    if !has_busybox() {
-        return;
-    }
-
     let stack = script("test ! -e /started || test -e /fixed; >/started; busybox sync; sleep 999", "")
         .with_image(&json!({}), "");
     assert_eq!(

@@ -6,7 +6,7 @@ use std::time::SystemTime;
 
 use serde_json::Value;
 
-use super::{Stack, assert_has, has_python};
+use super::{Stack, assert_has};
 
 const TEMPORARY: &str = "/tmp";
 
@@ -32,14 +32,6 @@ impl Stack {
     }
 }
 
-fn processor_has(flag: &str) -> bool {
-    let has = fs::read_to_string("/proc/cpuinfo").unwrap().split_whitespace().any(|word| word == flag);
-    if !has {
-        crate::skipped(&format!("this processor lacks {flag}"));
-    }
-    has
-}
-
 #[test]
 fn each_reading_advances_the_clocks_a_little_and_no_timeout_expires_early() {
     let stack = Stack::compiled();
@@ -56,8 +48,8 @@ fn a_thread_that_polls_memory_sees_a_change_at_once() {
     stack.run_program("./machine spin_handover", 0);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_loop_that_works_until_a_deadline_has_no_verdict() {
     let stack = Stack::compiled().with("stack.toml", &drill("./machine work_until_deadline"));
     stack.assert_refused("run stack.toml", "has only computed and read a clock for 30 s");
@@ -86,17 +78,18 @@ fn the_verdict_says_when_the_simulator_has_delayed_a_program() {
 fn the_processor_is_a_fixed_one_without_randomness() {
     let stack = Stack::compiled();
     assert_has(&stack.run_program("env", 0)["timeline"], "OPENSSL_ia32cap=~0x4000000000000000:~0x40000");
-    if processor_has("cpuid_fault") {
-        stack.run_program("./machine processor", 0);
-    }
 }
 
+#[tier::needs(cpuid_fault)]
+#[test]
+fn cpuid_reports_the_fixed_processor() {
+    let stack = Stack::compiled();
+    stack.run_program("./machine processor", 0);
+}
+
+#[tier::needs(rdrand)]
 #[test]
 fn runs_that_differ_name_the_first_system_call_that_does() {
-    if !processor_has("rdrand") {
-        return;
-    }
-
     let stack = Stack::compiled().with("stack.toml", &drill("./machine real_randomness"));
     for command in ["run stack.toml", "fuzz stack.toml --seeds 0..2", "explain stack.toml"] {
         let (code, out, err) = stack.call(command);
@@ -142,12 +135,9 @@ fn temporary_files_that_the_drill_refers_to_are_there() {
     fs::remove_dir_all(beside.0).unwrap();
 }
 
+#[tier::needs(python)]
 #[test]
 fn bytecode_is_as_valid_in_a_drill_as_outside() {
-    if !has_python() {
-        return;
-    }
-
     let stack = Stack::new("").with("module.py", "print('old')");
     let mut compiler = Command::new("/usr/bin/python3");
     compiler.args(["-m", "compileall", "-q", "module.py"]).env_clear().current_dir(&stack.0);

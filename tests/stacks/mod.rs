@@ -111,22 +111,3 @@ pub(crate) fn assert_has(value: &Value, part: &str) {
     let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     assert!(text.contains(part), "{part:?} is not in {text}");
 }
-
-/// Debian's Python, which `.ci/servers` installs.
-pub(crate) fn has_python() -> bool {
-    let has = Path::new("/usr/bin/python3").exists();
-    if !has {
-        crate::skipped("there is no /usr/bin/python3");
-    }
-    has
-}
-
-/// Whether a command succeeds, such as `busybox true`. `.ci/servers` installs what the tests ask for.
-fn works(command: &str) -> bool {
-    let works = Command::new("sh").args(["-c", command]).output().unwrap().status.success();
-    if !works {
-        assert!(std::env::var_os("FIREDRILL_TEST_SERVERS_REQUIRED").is_none(), "`{command}` fails");
-        crate::skipped(&format!("`{command}` fails"));
-    }
-    works
-}

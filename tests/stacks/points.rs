@@ -4,9 +4,8 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use super::images::has_busybox;
 use super::situations::{cells, edited};
-use super::{IDLE, Stack, assert_has, has_python, lines};
+use super::{IDLE, Stack, assert_has, lines};
 
 const PYTHON: &str = "python3 -S points.py";
 const NOT_BROKEN: &str = "[[check]]\nname = 'sound'\non = 'app'\nafter_recovery = 'test ! -e broken'\n";
@@ -45,12 +44,9 @@ fn cell<'a>(report: &'a Value, service: &str, situation: &str) -> &'a Value {
     all.find(|cell| cell["service"] == service && cell["situation"] == situation).unwrap()
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_reset_at_a_request_loses_the_request_and_one_at_its_reply_loses_only_the_reply() {
-    if !has_python() {
-        return;
-    }
-
     let outcome = |call: &str| {
         let server = "import socket
 listener = socket.create_server(('', 80))
@@ -118,13 +114,9 @@ fn keys_that_do_not_fit_a_breakpoint_are_refused() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn one_round_loses_each_request_and_each_reply_of_a_visit() {
-    if !has_python() {
-        return;
-    }
-
     let broken = fuzz(&visits("broken"), "--faults reset --seeds 300..305", 1);
     assert_eq!(cells(&broken, "failed")[..2], ["db lost request", "db lost reply"]);
 
@@ -150,13 +142,9 @@ fn one_round_loses_each_request_and_each_reply_of_a_visit() {
     );
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_cell_is_partly_tried_until_later_rounds_or_other_shards_have_had_its_other_points() {
-    if !has_python() {
-        return;
-    }
-
     // With four strikes in a drill and two drills in a round, it takes two rounds of seven seeds.
     let stack = edited(
         visits(""),
@@ -188,13 +176,9 @@ fn a_cell_is_partly_tried_until_later_rounds_or_other_shards_have_had_its_other_
     );
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_pause_lands_in_a_short_job_and_between_two_readings_of_the_clock() {
-    if !has_python() {
-        return;
-    }
-
     let job = with_db(&format!(
         "faults = []\n[service.app]\nprogram = 'PYTHON job'\ndepends_on = ['db']\n{NOT_BROKEN}"
     ));
@@ -204,13 +188,9 @@ fn a_pause_lands_in_a_short_job_and_between_two_readings_of_the_clock() {
     assert_eq!(cell(&fuzz(&timer, "--faults pause --seeds 500..505", 1), "app", "brief stall")["failed"], 1);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn an_aged_system_is_crashed_in_its_first_compaction_and_the_drill_replays_without_a_snapshot() {
-    if !has_python() {
-        return;
-    }
-
     let stack = journal("broken", "");
     let report = fuzz(&stack, "--seeds 700..707", 1);
     assert_eq!(cells(&report, "failed"), ["app crash when aged"]);
@@ -234,13 +214,9 @@ fn an_aged_system_is_crashed_in_its_first_compaction_and_the_drill_replays_witho
     assert_eq!([&young["survival"]["age"]["ran_us"], &young["survival"]["age"]["points"]], [70_000_000, 0]);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn every_round_lets_a_header_reach_the_disk_before_the_growth_of_its_file_unless_the_file_sets_a_fate() {
-    if !has_python() {
-        return;
-    }
-
     let grows = |defect: &str| {
         let stack = edited(journal(defect, ""), "points.py journal", "points.py grows");
         edited(stack, "faults = ['crash']", "faults = ['kill']")
@@ -255,13 +231,9 @@ fn every_round_lets_a_header_reach_the_disk_before_the_growth_of_its_file_unless
     fuzz(&loses_all, "--seeds 1000..1017", 0);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn an_aged_drill_cuts_the_power_of_all_hosts_that_share_a_volume() {
-    if !has_python() || !has_busybox() {
-        return;
-    }
-
     let volume = "image = 'image.tar'\nshared_volumes.'/data'.name = 'data'\n";
     let mounts = "mounts = { '/usr' = '/usr', '/lib' = '/lib', '/lib64' = '/lib64', '/test' = '.' }\n";
     let shared =
@@ -273,13 +245,9 @@ fn an_aged_drill_cuts_the_power_of_all_hosts_that_share_a_volume() {
     assert_eq!(cells(&fuzz(&stack, "--seeds 800..840", 1), "failed"), ["app power loss when aged"]);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn an_exit_during_a_long_silence_is_a_warning_and_a_service_that_stays_silent_fails() {
-    if !has_python() {
-        return;
-    }
-
     let relay = |defect: &str| {
         with_db(&format!(
             "[service.app]\nprogram = 'PYTHON relay {defect}'\nready.port = 7000\ndepends_on = ['db']\nfaults = []\n\
@@ -305,28 +273,20 @@ fn an_exit_during_a_long_silence_is_a_warning_and_a_service_that_stays_silent_fa
     );
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_round_begins_with_the_situations_that_find_most() {
-    if has_python() {
-        for first in [1_100, 1_107] {
-            let report =
-                fuzz(&visits("broken"), &format!("--fail-fast --jobs 1 --seeds {first}..{}", first + 100), 1);
-            assert_eq!(report["totals"]["seeds"], 1);
-            assert_eq!(cells(&report, "failed"), ["db lost reply"]);
-        }
+    for first in [1_100, 1_107] {
+        let report =
+            fuzz(&visits("broken"), &format!("--fail-fast --jobs 1 --seeds {first}..{}", first + 100), 1);
+        assert_eq!(report["totals"]["seeds"], 1);
+        assert_eq!(cells(&report, "failed"), ["db lost reply"]);
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_farewell_without_a_reply_does_not_lengthen_the_time_until_service_resumed() {
-    if has_python() {
-        let report =
-            fuzz(&with_db("[client.user]\nprogram = 'PYTHON pings'"), "--faults kill --seeds 0..3", 0);
-        assert!(
-            cell(&report, "db", "power loss")["resumed_after_us"].as_u64().unwrap() < 3_000_000,
-            "{report}"
-        );
-    }
+    let report = fuzz(&with_db("[client.user]\nprogram = 'PYTHON pings'"), "--faults kill --seeds 0..3", 0);
+    assert!(cell(&report, "db", "power loss")["resumed_after_us"].as_u64().unwrap() < 3_000_000, "{report}");
 }

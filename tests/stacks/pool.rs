@@ -94,14 +94,14 @@ fn explain_plays_one_shared_set_up_and_one_for_the_determinism_check() {
     assert_eq!(setups(&stack, "run finding.toml -j1"), 2);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_campaign_plays_further_set_ups_only_for_the_determinism_check_and_the_artifact() {
     assert_eq!(setups(&fears_a_restart(""), &format!("{FUZZ} --fail-fast -j1")), 3);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn findings_do_not_depend_on_the_jobs_or_on_a_killed_worker() {
     let stack = fears_a_restart("");
     let (code, report, _) = stack.call(&format!("{FUZZ} -j1"));
@@ -132,8 +132,8 @@ fn an_interrupt_of_the_command_alone_ends_its_workers() {
     assert!(workers.iter().all(|worker| children(*worker).is_empty()));
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_run_that_kills_every_worker_has_no_verdict() {
     let stack = endless().with("idle.toml", &format!("service.app.{IDLE}"));
     let mut run = command(&stack, "run idle.toml stack.toml -j2 --format json").spawn().unwrap();
@@ -164,8 +164,8 @@ fn a_folder_has_the_same_results_from_workers_as_from_the_command_itself() {
     assert_eq!(results(3), serial);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn an_explanation_that_is_interrupted_says_so() {
     // Without its step, which `explain` tries, the drill is endless.
     let stack = endless();

@@ -1,6 +1,6 @@
 //! `use` and `dependency`.
 
-use super::{IDLE, Stack, assert_has, lines, works};
+use super::{IDLE, Stack, assert_has, lines};
 
 /// Each with a command that writes, and one that prints `kept` if that write is there.
 const SERVERS: [(&str, &str, &str); 6] = [
@@ -32,15 +32,14 @@ fn assert_survives((name, write, read): (&str, &str, &str)) {
     Stack::new(&text).with("write", write).with("read", read).run(0);
 }
 
+#[tier::needs(redis)]
 #[test]
 fn one_line_gives_a_server_that_keeps_what_it_has_acknowledged() {
-    if works("redis-server --version") {
-        assert_survives(SERVERS[0]);
-    }
+    assert_survives(SERVERS[0]);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn so_do_the_other_ready_made_services() {
     SERVERS[1..].iter().copied().for_each(assert_survives);
 }
@@ -97,8 +96,8 @@ fn a_service_may_take_minutes_to_get_ready_again() {
     stack(810, "[liveness]\nsettle_within = '2min'").run(3);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_campaign_that_keeps_failing_on_storage_suggests_the_mark_and_plays_other_drills() {
     let stack = |mark: &str| {
         let db = "[service.db]\nprogram = 'sh db'\nfaults = ['disk', 'pause']";

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::situations::{cells, edited};
-use super::{IDLE, Stack, assert_has, has_python, lines};
+use super::{IDLE, Stack, assert_has, lines};
 
 const PYTHON: &str = "python3 -S resumes.py";
 const RESUMES: &str = "[resumes]\n'app:8000' = ['POST /orders/*', 'GET /orders/*', 'GET /health']\n'store:8000' = ['POST /orders/*']\n";
@@ -24,13 +24,9 @@ fn after_a_crash(store: &str, app: &str, client: &str, exit_code: i32) -> Value 
     shop(store, app, client, &format!("{SOON}{RESUMES}{CRASH}")).run(exit_code)
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_service_that_only_hangs_or_fails_one_kind_of_request_is_blamed() {
-    if !has_python() {
-        return;
-    }
-
     let correct = after_a_crash("store", "app", "load", 0);
     assert_has(&correct["basis"]["checked"], "resumes");
     after_a_crash("store", "app rejects", "load", 0);
@@ -46,30 +42,26 @@ fn a_service_that_only_hangs_or_fails_one_kind_of_request_is_blamed() {
     assert!(!without_the_key["basis"]["checked"].to_string().contains("resumes"));
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_deepest_service_that_fails_is_named() {
-    if has_python() {
-        let run = after_a_crash("store breaks", "app", "load", 3);
-        assert_has(
-            &run["violation"]["fact"],
-            "store answers `POST /orders/*` only with server errors; app has asked",
-        );
-    }
+    let run = after_a_crash("store breaks", "app", "load", 3);
+    assert_has(
+        &run["violation"]["fact"],
+        "store answers `POST /orders/*` only with server errors; app has asked",
+    );
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_get_is_repeated_with_its_headers_once_the_clients_have_ended() {
-    if has_python() {
-        assert_has(&after_a_crash("store", "app", "browse", 0)["basis"]["checked"], "resumes");
+    assert_has(&after_a_crash("store", "app", "browse", 0)["basis"]["checked"], "resumes");
 
-        let run = after_a_crash("store", "app gives-up", "browse", 3);
-        assert_has(
-            &run["violation"]["fact"],
-            "app answers `GET /orders/*` only with server errors; firedrill has asked",
-        );
-    }
+    let run = after_a_crash("store", "app gives-up", "browse", 3);
+    assert_has(
+        &run["violation"]["fact"],
+        "app answers `GET /orders/*` only with server errors; firedrill has asked",
+    );
 }
 
 #[test]
@@ -91,26 +83,18 @@ fn restarts_back_off_during_an_outage_and_its_end_restarts_the_program_at_once()
     assert_eq!(starts("").len(), 40);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_dependency_may_take_minutes_and_its_cell_shows_that() {
-    if !has_python() {
-        return;
-    }
-
     let stack = shop("store loads", "app", "load", "dependency = true\n[fuzz]\ntargets = ['store']\n");
     let (code, text, _) = stack.call("fuzz stack.toml --faults stop --seeds 0..3 --shrink-for 0s");
     assert_eq!(code, 0, "{text}");
     assert_has(&text.into(), "after 4 MINUTES)");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_campaign_needs_no_check_to_find_it_and_its_finding_is_stale_once_nobody_asks() {
-    if !has_python() {
-        return;
-    }
-
     let stack = shop("store", "app gives-up", "load", &format!("{SOON}[fuzz]\ntargets = ['store']\n"));
     let report = stack.json("fuzz stack.toml --faults stop --seeds 0..3 --fail-fast --shrink-for 0s", 3);
     let found = &report["failures"][0]["found"];
@@ -136,13 +120,9 @@ fn a_campaign_needs_no_check_to_find_it_and_its_finding_is_stale_once_nobody_ask
     assert_has(&text.into(), "nobody asks app after the faults");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_service_without_work_is_not_judged() {
-    if !has_python() {
-        return;
-    }
-
     let stack = shop(
         "store",
         "app",
@@ -155,14 +135,12 @@ fn a_service_without_work_is_not_judged() {
     assert_eq!(cells(&report, "failed_requests"), ["store deploy"]);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_timeline_names_a_request_whose_reply_was_lost() {
-    if has_python() {
-        let reset = "[[step]]\nwhen = { call = 'answer', on = 'store', from = '2s' }\nreset = 'app'\n";
-        let run = shop("store", "app", "load", reset).run(0);
-        assert_eq!(lines(&run, "was lost"), ["2 app the reply to `POST /orders/*` was lost"]);
-    }
+    let reset = "[[step]]\nwhen = { call = 'answer', on = 'store', from = '2s' }\nreset = 'app'\n";
+    let run = shop("store", "app", "load", reset).run(0);
+    assert_eq!(lines(&run, "was lost"), ["2 app the reply to `POST /orders/*` was lost"]);
 }
 
 #[test]
@@ -190,15 +168,13 @@ fn the_keys_of_resumes_are_services_with_ports() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_server_that_ignores_the_repeated_get_even_without_faults_is_not_blamed() {
-    if has_python() {
-        let stack = shop("store", "app picky", "browse", SOON);
-        let report = stack.json("fuzz stack.toml --faults reset --seeds 0..3 --shrink-for 0s", 0);
-        assert_eq!(report["totals"]["seeds"], 3);
+    let stack = shop("store", "app picky", "browse", SOON);
+    let report = stack.json("fuzz stack.toml --faults reset --seeds 0..3 --shrink-for 0s", 0);
+    assert_eq!(report["totals"]["seeds"], 3);
 
-        // With the request in `[resumes]`, it would be.
-        after_a_crash("store", "app picky", "browse", 3);
-    }
+    // With the request in `[resumes]`, it would be.
+    after_a_crash("store", "app picky", "browse", 3);
 }

@@ -5,7 +5,6 @@ use std::fs;
 use serde_json::json;
 
 use super::compose::{service, stack};
-use super::images::has_busybox;
 use super::{Stack, assert_has};
 
 /// Every piece of the secret has this, however it is split, quoted or cut.
@@ -49,12 +48,9 @@ fn assert_masked(what: &str, text: &str) {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn no_command_format_or_file_shows_a_secret() {
-    if !has_busybox() {
-        return;
-    }
     let stack = project();
     fs::create_dir(stack.0.join("out")).unwrap();
     let report = stack.json(
@@ -109,12 +105,9 @@ fn no_command_format_or_file_shows_a_secret() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn patterns_match_the_real_text_and_the_masked_one() {
-    if !has_busybox() {
-        return;
-    }
     let play = |top: &str, exit: &str, code| {
         let services = json!({ "web": service(&format!("sleep 2; echo error: level CRITICAL reached; {exit} sleep 99"), json!({})) });
         let stack = stack(&services, "").with(".env", "LEVEL=CRITICAL");
@@ -137,11 +130,9 @@ fn patterns_match_the_real_text_and_the_masked_one() {
     play("fails = 'stays_up on web: exits with code _ error level reached'", "exit 1;", 0);
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn saved_output_is_masked_by_the_files_and_names_that_can_be_found() {
-    if !has_busybox() {
-        return;
-    }
     let environment = json!({ "environment": { "A": "zqx-of-a-file", "API_TOKEN": "zqx-by-name", "MODE": "public-value" } });
     let stack = stack(&json!({ "web": service("echo $A $API_TOKEN $MODE; sleep 99", environment) }), "")
         .with("compose.yaml", "services:\n  web:\n    env_file: app.vars")

@@ -1,6 +1,6 @@
 //! Set-up, supervisors, targets and commands.
 
-use super::{IDLE, Stack, assert_has, has_python, lines};
+use super::{IDLE, Stack, assert_has, lines};
 
 #[test]
 fn services_are_set_up_in_order_and_once_for_each_disk_before_the_drill_begins() {
@@ -124,6 +124,7 @@ fn a_command_has_to_succeed_and_waits_for_a_host_that_is_down() {
     assert_has(&stack(&cut_short).run(4)["basis"]["skipped"], "step 1 never came to its end");
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_name_reaches_every_replica_and_a_partition_spares_clients_unless_it_names_them() {
     const SERVER: &str = "import socket\nserver = socket.create_server(('', 8000))\nwhile True: server.accept()[0].send(socket.gethostname().encode())";
@@ -134,10 +135,8 @@ fn a_name_reaches_every_replica_and_a_partition_spares_clients_unless_it_names_t
             .with("web.py", SERVER)
             .with("user.py", CLIENT)
     };
-    if has_python() {
-        assert_eq!(lines(&stack("isolate = 'web'").run(0), "= "), ["0 user = web-0 web-1"]);
-        assert_has(&stack("isolate = 'user'").run(1)["violation"]["fact"], "timed out");
-    }
+    assert_eq!(lines(&stack("isolate = 'web'").run(0), "= "), ["0 user = web-0 web-1"]);
+    assert_has(&stack("isolate = 'user'").run(1)["violation"]["fact"], "timed out");
 }
 
 #[test]
@@ -164,6 +163,7 @@ fn mistakes_in_a_stack_are_named() {
     }
 }
 
+#[tier::needs(python)]
 #[test]
 fn hosts_that_share_the_code_of_a_program_each_find_their_own_file_mapped() {
     // Debian's Python is built for fixed addresses. The first host has more inodes than the second.
@@ -173,12 +173,10 @@ service.a.setup = 'ls -l /usr/bin >/dev/null'
 service.b.depends_on = ['a']",
     );
     let app = "import time\nprint('=', next(line for line in open('/proc/self/maps') if 'r--p' in line).split()[-1][:16])\ntime.sleep(1000)";
-    if has_python() {
-        assert_eq!(
-            lines(&stack.with("app.py", app).run(0), "= "),
-            ["0 a = /usr/bin/python3", "0 b = /usr/bin/python3"]
-        );
-    }
+    assert_eq!(
+        lines(&stack.with("app.py", app).run(0), "= "),
+        ["0 a = /usr/bin/python3", "0 b = /usr/bin/python3"]
+    );
 }
 
 #[test]
@@ -190,12 +188,11 @@ fn a_role_that_nobody_has_is_no_pass() {
     assert_has(&stack.json("fuzz stack.toml --seeds 0..10", 4)["missed"], "some host is `primary`");
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_service_on_loopback_is_named() {
-    if has_python() {
-        let run = Stack::new("service.web.program = 'python3 -m http.server -b 127.0.0.1'").run(0);
-        assert_has(&run["basis"]["skipped"], "web listens only on loopback");
-    }
+    let run = Stack::new("service.web.program = 'python3 -m http.server -b 127.0.0.1'").run(0);
+    assert_has(&run["basis"]["skipped"], "web listens only on loopback");
 }
 
 #[test]

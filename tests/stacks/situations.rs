@@ -5,7 +5,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use super::{IDLE, Stack, assert_has, has_python};
+use super::{IDLE, Stack, assert_has};
 
 pub(super) const PYTHON: &str = "python3 -S counter.py";
 
@@ -59,8 +59,8 @@ check = [{{ name = 'sound', on = 'app', after_recovery = 'test $(wc -l <starts) 
     ))
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn one_round_tries_every_cell_once_and_shards_merge_to_the_same_table() {
     let stack = Stack::new(&format!("[service.db]\n{IDLE}\ndependency = true\n[service.app]\n{IDLE}"));
     let fuzz = "fuzz stack.toml --seeds 4711..4728";
@@ -89,8 +89,8 @@ fn one_round_tries_every_cell_once_and_shards_merge_to_the_same_table() {
     assert_eq!(&stack.json("merge 2.json 1.json", 0)["survival"], table);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn each_failing_cell_keeps_a_drill_and_the_terminal_and_the_job_summary_show_the_table() {
     let stack = fears_two_faults();
     let report = stack.json("fuzz stack.toml --seeds 0..11 --shrink-for 0s", 1);
@@ -124,25 +124,21 @@ fn each_failing_cell_keeps_a_drill_and_the_terminal_and_the_job_summary_show_the
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_deploy_and_a_long_pause_strike_inside_a_job() {
-    if has_python() {
-        let stack =
-            counter(&format!("faults = []\n[service.app]\nprogram = '{PYTHON} work'\ndepends_on = ['db']"));
-        let report = campaign(&without_time_limit(stack), "stop,pause", 7, 1);
-        assert_eq!(cells(&report, "failed"), ["app deploy", "app long pause"]);
-    }
+    let stack =
+        counter(&format!("faults = []\n[service.app]\nprogram = '{PYTHON} work'\ndepends_on = ['db']"));
+    let report = campaign(&without_time_limit(stack), "stop,pause", 7, 1);
+    assert_eq!(cells(&report, "failed"), ["app deploy", "app long pause"]);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_connection_breaks_again_while_it_reconnects() {
-    if has_python() {
-        let stack = counter(&format!("[service.app]\nprogram = '{PYTHON} reconnect'\ndepends_on = ['db']"));
-        let report = campaign(&without_time_limit(stack), "reset", 7, 1);
-        assert_eq!(cells(&report, "failed"), ["db broken reconnect"]);
-    }
+    let stack = counter(&format!("[service.app]\nprogram = '{PYTHON} reconnect'\ndepends_on = ['db']"));
+    let report = campaign(&without_time_limit(stack), "reset", 7, 1);
+    assert_eq!(cells(&report, "failed"), ["db broken reconnect"]);
 }
 
 #[test]
@@ -157,8 +153,8 @@ fn a_dependency_stays_away_for_a_minute_unless_the_file_limits_the_drill() {
     assert_eq!(cells(&report, "failed"), [""; 0]);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_service_goes_down_several_times_and_also_while_it_recovers() {
     let recovers = "[ ! -e recovering ] || touch interrupted; echo >>boots; touch recovering; sync; sleep 0.1; echo >>log; sleep 0.1; rm recovering; sync";
     let stack = Stack::new(
@@ -173,13 +169,9 @@ check = [{ name = 'untroubled', after_recovery = 'test $(wc -l <boots) -lt 4 || 
     );
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_dependency_fails_while_no_load_arrives_unless_the_client_lists_its_faults() {
-    if !has_python() {
-        return;
-    }
-
     let stack = without_time_limit(counter(&format!(
         "[service.app]\nprogram = '{PYTHON} idle'\nfaults = []\n[client.user]\nprogram = '{PYTHON} load app'"
     )));
@@ -189,13 +181,9 @@ fn a_dependency_fails_while_no_load_arrives_unless_the_client_lists_its_faults()
     assert_has(&campaign(&stack, "stop,pause", 5, 0)["survival"], "does not allow pausing the clients");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_dns_failure_counts_only_after_a_lookup_and_the_table_marks_an_exit() {
-    if !has_python() {
-        return;
-    }
-
     let check =
         "[[check]]\nname = 'runs'\non = 'app'\nafter_recovery = '! grep -qs ^State:.T /proc/*/status'";
     let stack = counter(&format!("faults = []\n[service.app]\nprogram = '{PYTHON} resolve db'\n{check}"));

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 use super::causes::{assert_in_order, said, store};
-use super::{Stack, assert_has, has_python};
+use super::{Stack, assert_has};
 
 /// A broker that hands out a job once the faults are over, and a worker that waits for it in the way that its argument names.
 const QUEUE: &str = r#"
@@ -56,13 +56,9 @@ fn cause(stack: &Stack) -> Value {
     stack.json("explain stack.toml", 1)["cause"].take()
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_half_open_connection_is_named_with_its_process_its_power_loss_and_keepalive() {
-    if !has_python() {
-        return;
-    }
-
     let story = said(&waits_for_a_job("epoll", "restart = 'broker'"), "explain stack.toml", 1);
     assert_in_order(
         &story,
@@ -78,13 +74,9 @@ fn a_half_open_connection_is_named_with_its_process_its_power_loss_and_keepalive
     assert!(!story.contains("State of the nodes"), "{story}");
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn every_way_to_wait_on_a_half_open_connection_is_recognized() {
-    if !has_python() {
-        return;
-    }
-
     for (how, call, fault, forgotten_by) in [
         ("blocking", "recvfrom", "half_open = 'broker'", "fault"),
         ("keepalive", "recvfrom", "restart = 'broker'", "power_loss"),
@@ -102,13 +94,9 @@ fn every_way_to_wait_on_a_half_open_connection_is_recognized() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_connection_that_makes_no_difference_is_not_called_the_cause() {
-    if !has_python() {
-        return;
-    }
-
     let stack = waits_for_a_job("blocking", "restart = 'broker'");
     let always_fails = stack.read("stack.toml").replace("test -e job", "false");
     let cause = cause(&stack.with("stack.toml", &always_fails));
@@ -130,8 +118,8 @@ fn one_record(write: &str, recover: &str) -> Stack {
         .with("audit.sh", "grep -rq record wal new || { wc -c <wal; false; }")
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn lost_data_is_the_cause_only_if_the_drill_passes_without_the_loss() {
     for (write, recover, title, lost) in [
         ("echo record >>wal", ":", "Trigger: db lost unsynced changes to wal", &["wal"][..]),
@@ -148,13 +136,9 @@ fn lost_data_is_the_cause_only_if_the_drill_passes_without_the_loss() {
     }
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_synced_write_that_the_recovery_drops_is_not_blamed_on_the_disk() {
-    if !has_python() {
-        return;
-    }
-
     // It drops its last record. That shows only if the power loss has taken the write that was under way.
     let stack = store("sound", 1, "{ when = { call = 'sync', nth = 9 }, restart = 'kv' }");
     let file =
@@ -166,13 +150,9 @@ fn a_synced_write_that_the_recovery_drops_is_not_blamed_on_the_disk() {
     assert_has(&suspect["notes"], "probably reached the disk: look at the recovery");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_loss_is_put_down_to_whoever_relied_on_the_data() {
-    if !super::works("busybox true") {
-        return;
-    }
-
     let acknowledges = one_record("echo record >>wal; echo done | busybox nc queue 80", ":");
     let file =
         acknowledges.read("stack.toml") + "[service.queue]\nprogram = 'busybox nc -ll -p 80 -e sleep 0.1'";

@@ -6,9 +6,9 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use super::compose::{service, stack, volume};
-use super::images::{has_busybox, printed};
+use super::images::printed;
 use super::situations::edited;
-use super::{Stack, assert_has, has_python};
+use super::{Stack, assert_has};
 
 /// `a` has the volume at /x, and `b` at /deep/y. Their scripts start with the drill.
 fn pair(a: &str, b: &str, more: &str) -> Stack {
@@ -56,12 +56,9 @@ fn after_a_power_loss(after: &str, steps: &str) -> Value {
     stack.run(0)
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn a_volume_loses_unsynced_writes_only_if_every_container_loses_power() {
-    if !has_busybox() {
-        return;
-    }
-
     let restart = |hosts: &str, at: &str| format!("[[step]]\nat = '{at}'\nrestart = {hosts}\n");
     let both = restart("['a', 'b']", "1s");
     let is_spared = |run: &Value| run["basis"].to_string().contains("kept its unsynced writes");
@@ -84,24 +81,18 @@ fn a_volume_loses_unsynced_writes_only_if_every_container_loses_power() {
     }
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn separate_gives_each_host_its_own_volume() {
-    if !has_busybox() {
-        return;
-    }
-
     assert_eq!(
         printed(&pair("touch a", "sleep 1; touch b; echo = *", "separate = ['static']").run(0)),
         ["1 b b"]
     );
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn the_first_image_by_dependencies_fills_a_volume_that_others_may_only_read() {
-    if !has_busybox() {
-        return;
-    }
-
     let after = json!({ "web": { "condition": "service_started" } });
     let services = json!({
     "proxy": service("echo = $(ls /srv) $(touch /srv/new 2>&1); sleep 100", json!({ "volumes": volume("/srv", true), "depends_on": after })),
@@ -114,12 +105,9 @@ fn the_first_image_by_dependencies_fills_a_volume_that_others_may_only_read() {
     );
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn bind_mounts_that_overlap_are_shared_except_for_what_is_mounted_inside() {
-    if !has_busybox() {
-        return;
-    }
-
     let private = json!({ "type": "volume", "target": "/app/modules" });
     let services = json!({
     "a": service("cd /app; echo up >media/load; touch modules/own; echo = modules/*; sleep 100", json!({ "volumes": [bind("src", "/app"), private] })),
@@ -134,12 +122,9 @@ fn bind_mounts_that_overlap_are_shared_except_for_what_is_mounted_inside() {
 }
 
 /// Linux gives these results for the same mounts, made with `mount --bind`.
+#[tier::needs(busybox)]
 #[test]
 fn each_mount_of_a_shared_directory_has_its_own_access_and_path() {
-    if !has_busybox() {
-        return;
-    }
-
     let read_only =
         |source, target| json!({ "type": "bind", "source": source, "target": target, "read_only": true });
     let mounts = [
@@ -173,12 +158,9 @@ fn each_mount_of_a_shared_directory_has_its_own_access_and_path() {
     );
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn a_part_of_a_named_volume_is_read_only_if_it_is_mounted() {
-    if !has_busybox() {
-        return;
-    }
-
     let with_client = |mount: &str| {
         let client = format!(
             "[client.c]
@@ -196,12 +178,9 @@ shared_volumes.'/v'.name = 'static'
     with_client("").assert_refused("run stack.toml", "only a part of the shared volume at /v");
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn a_check_does_not_pass_on_a_directory_that_was_misspelt() {
-    if !has_busybox() {
-        return;
-    }
-
     let from_client = |mount: &str| {
         let mounts = json!([volume("/named", false)[0], bind("absent", "/bound")]);
         let script = "mkdir /named/out /bound/out; touch /named/out/bad /bound/out/bad; sleep 100";
@@ -230,12 +209,9 @@ after_recovery = 'test ! -e /v/bad'"
     from_client("name = 'static', subpath = 'new', create = true").run(0);
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn a_mount_inside_one_mount_of_a_directory_is_not_in_the_others() {
-    if !has_busybox() {
-        return;
-    }
-
     let script =
         "mkdir -p /c/in; touch /a/in/a /a/only/a /b/in/b /c/in/c; echo = $(find /a /b /c -type f); sleep 100";
     let mounts = ["/a", "/b", "/c"].map(|target| volume(target, false)[0].clone());
@@ -246,12 +222,9 @@ fn a_mount_inside_one_mount_of_a_directory_is_not_in_the_others() {
     assert_eq!(printed(&run), [0, 1].map(|second| format!("{second} a /a/in/a /a/only/a /b/in/b /c/in/c")));
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn each_start_creates_a_working_directory_that_was_removed() {
-    if !has_busybox() {
-        return;
-    }
-
     let job = |top: &str| {
         service(
             &format!("touch file; echo = $(pwd -P); cd /; rm -r {top}/job; sync; sleep 100"),
@@ -264,12 +237,9 @@ fn each_start_creates_a_working_directory_that_was_removed() {
     assert_eq!(printed(&run)[3..], ["1 a /app/job/in", "1 b /v/job/in", "1 c /t/job/in"]);
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn a_missing_subpath_of_compose_is_refused_unless_no_service_can_create_it() {
-    if !has_busybox() {
-        return;
-    }
-
     let mut part = volume("/v", false);
     part[0]["volume"] = json!({ "subpath": "out" });
     let of_part = service("sleep 100", json!({ "volumes": part }));
@@ -283,12 +253,9 @@ fn a_missing_subpath_of_compose_is_refused_unless_no_service_can_create_it() {
     );
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn mounts_that_are_copies_or_match_nothing_get_a_warning() {
-    if !has_busybox() {
-        return;
-    }
-
     let with_mounts = |mounts: Value| service("sleep 100", json!({ "volumes": mounts }));
     let services = json!({
         "a": with_mounts(json!([bind("root/etc", "/v")])),
@@ -309,12 +276,9 @@ read_only_paths = ['/fine', '/cpy']";
     assert!(!["/fine", "`nested`"].iter().any(|harmless| basis.to_string().contains(harmless)), "{basis}");
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn a_database_inside_a_mounted_checkout_keeps_its_own_disk() {
-    if !has_busybox() {
-        return;
-    }
-
     let mut db = service(
         "sleep 1.5; echo = has $(cat /data/row); echo row >/data/row; sleep 100",
         json!({ "volumes": [bind("./db", "/data")] }),
@@ -332,12 +296,9 @@ fn a_database_inside_a_mounted_checkout_keeps_its_own_disk() {
     assert_has(&run["basis"], "/data of `db` is on its own disk");
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn a_read_only_container_writes_only_to_its_mounts() {
-    if !has_busybox() {
-        return;
-    }
-
     let script = "echo = $(for d in / /app /run /dev /dev/shm /x; do touch $d/f 2>/dev/null && echo $d; done) $(chmod 0 /app/two 2>&1); sleep 100";
     let services = json!({ "a": service(script, json!({ "read_only": true, "tmpfs": ["/run"], "volumes": volume("/x", false) })) });
 
@@ -353,23 +314,17 @@ fn a_read_only_container_writes_only_to_its_mounts() {
     );
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn a_fifo_between_two_containers_has_no_verdict() {
-    if !has_busybox() {
-        return;
-    }
-
     pair("mkfifo pipe; cat pipe", "sleep 1; echo >pipe", "")
         .assert_refused("run stack.toml", "shares the FIFO pipe with a");
     pair("mkfifo pipe; cat pipe & echo >pipe", "true", "").run(0);
 }
 
+#[tier::needs(busybox, python)]
 #[test]
 fn a_unix_socket_between_two_containers_has_no_verdict() {
-    if !has_busybox() || !has_python() {
-        return;
-    }
-
     let start = "python -c 'import _socket, time; s = _socket.socket(1)";
     python_pair(
         &format!("{start}; s.bind(\"sock\"); s.listen(); time.sleep(2)'"),
@@ -378,12 +333,9 @@ fn a_unix_socket_between_two_containers_has_no_verdict() {
     .assert_refused("run stack.toml", "shares the Unix socket sock with a");
 }
 
+#[tier::needs(busybox, python)]
 #[test]
 fn a_lock_blocks_another_container_until_its_holder_unlocks_or_dies() {
-    if !has_busybox() || !has_python() {
-        return;
-    }
-
     let lock = "python -c 'import fcntl, time; f = open(\"lock\", \"w\"); fcntl.flock(f, 2); print(\"= locked\"); time.sleep(3)'";
     let stack = python_pair(lock, &format!("sleep 1; {lock}"));
     assert_eq!(printed(&stack.run(0)), ["0 a locked", "3 b locked"]);
@@ -395,12 +347,9 @@ fn a_lock_blocks_another_container_until_its_holder_unlocks_or_dies() {
     );
 }
 
+#[tier::needs(busybox, python)]
 #[test]
 fn record_locks_of_two_containers_detect_their_deadlock() {
-    if !has_busybox() || !has_python() {
-        return;
-    }
-
     let cross = |own: u8| {
         format!(
             "python -c 'import fcntl, time; f = open(\"lock\", \"w\"); fcntl.lockf(f, 2, 1, {own}); time.sleep(1 + {own}); \
@@ -413,26 +362,20 @@ fn record_locks_of_two_containers_detect_their_deadlock() {
     assert_eq!(ends, ["2 a 0", "2 b 1"]);
 }
 
+#[tier::needs(busybox, python)]
 #[test]
 fn inotify_reports_what_another_container_does() {
-    if !has_busybox() || !has_python() {
-        return;
-    }
-
     let watch = "python -c 'import ctypes, os; c = ctypes.CDLL(None); fd = c.inotify_init(); c.inotify_add_watch(fd, b\".\", 0x80); \
                  print(\"=\", os.read(fd, 99)[16:20].decode())'";
 
     assert_eq!(printed(&python_pair(watch, "touch new; sleep 2; mv new done; sleep 2").run(0)), ["2 a done"]);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn seeded_operations_of_two_services_agree_with_two_native_processes() {
-    if !has_busybox() || !has_python() {
-        return;
-    }
-
-    let seeds = std::env::var("FIREDRILL_TEST_CALLS").unwrap_or("0..10".to_owned()).replace("..", " ");
+    let first = std::env::var("FIREDRILL_TEST_FIRST_SEED").ok().map(|seed| seed.parse::<u64>().unwrap());
+    let seeds = first.map_or("0 10".to_owned(), |first| format!("{first} {}", first + 300));
     let stack = python_pair(
         &format!("sleep 1; python /test/operations.py compare {seeds}"),
         "python /test/operations.py serve",
@@ -447,12 +390,9 @@ fn seeded_operations_of_two_services_agree_with_two_native_processes() {
     assert_has(&stack.with("expected", &expected).run(0)["timeline"], "= agreed");
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn a_check_sees_the_volume_from_a_client_or_from_a_finished_job() {
-    if !has_busybox() {
-        return;
-    }
-
     let check = "[[check]]\nname = 'clean'\nafter_recovery = 'test ! -e /v/bad'";
     let web = |volumes: Value| service("sleep 2; touch /v/bad; sleep 100", json!({ "volumes": volumes }));
     let from_client = |volumes, mount: &str| {
@@ -474,23 +414,17 @@ fn a_check_sees_the_volume_from_a_client_or_from_a_finished_job() {
     assert_has(&stack(&services, check).run(1)["violation"], "clean");
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn a_job_that_nothing_awaits_runs_beside_the_users_of_its_volume() {
-    if !has_busybox() {
-        return;
-    }
-
     let job = "until test -e up; do sleep 1; done; echo = done; exit";
 
     assert_eq!(printed(&pair(job, "touch up", "[service.a]\nends = true").run(0)), ["0 a done"]);
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn a_subpath_is_resolved_when_its_container_starts() {
-    if !has_busybox() {
-        return;
-    }
-
     let mut part = volume("/app/config", true);
     part[0]["volume"] = json!({ "subpath": "made" });
     let services = json!({

@@ -2,9 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::images::has_busybox;
 use super::situations::{cells, edited};
-use super::{IDLE, Stack, assert_has, has_python, lines};
+use super::{IDLE, Stack, assert_has, lines};
 
 const PYTHON: &str = "/usr/bin/python3 -S witnesses.py";
 
@@ -106,13 +105,9 @@ fn controls(report: &Value) -> Vec<String> {
         .collect()
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_cell_is_judged_only_if_a_check_notices_the_loss_of_its_data() {
-    if !has_python() {
-        return;
-    }
-
     let behind_app = Shop { layout: Layout::BehindApp, ..SHOP };
     let (code, sound) = power_losses(behind_app.stack(), "app");
     assert_eq!((code, cells(&sound, "survived")), (0, vec!["app power loss".to_owned()]));
@@ -130,13 +125,9 @@ fn a_cell_is_judged_only_if_a_check_notices_the_loss_of_its_data() {
     assert_eq!(declared["survival"]["disposable"], json!(["store"]));
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_check_has_to_notice_lost_orders_and_not_only_a_lost_account() {
-    if !has_python() {
-        return;
-    }
-
     let noticed = |client: &str, check: &str| {
         let stack = edited(SHOP.stack(), "py load", &format!("py {client}"));
         let stack = edited(stack, "py audit", &format!("py {check}"));
@@ -148,13 +139,9 @@ fn a_check_has_to_notice_lost_orders_and_not_only_a_lost_account() {
     assert_eq!(noticed("write_once", "audit"), ["store data_loss true"]);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_file_can_require_that_its_cells_are_judged() {
-    if !has_python() {
-        return;
-    }
-
     let stack = edited(
         Shop { check: Check::Absent, ..SHOP }.stack(),
         "liveness.",
@@ -173,13 +160,9 @@ fn a_file_can_require_that_its_cells_are_judged() {
     sound.json("fuzz stack.toml --faults kill,stop --seeds 0..1", 4);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn the_cells_of_a_queue_need_a_check_that_notices_its_backlog_and_its_worker() {
-    if !has_python() {
-        return;
-    }
-
     let queue = Shop { layout: Layout::Queue, ..SHOP };
     let (_, sound) = power_losses(queue.stack(), "queue");
     assert_eq!(controls(&sound), ["queue data_loss true", "worker hang true"]);
@@ -194,13 +177,9 @@ fn the_cells_of_a_queue_need_a_check_that_notices_its_backlog_and_its_worker() {
     assert_eq!(cells(&report, "not_judged"), ["queue power loss"]);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn an_app_that_replies_but_no_longer_calls_its_store_has_not_survived() {
-    if !has_python() {
-        return;
-    }
-
     // The check goes past the app, and the errors of the app are replies like any other in this protocol.
     let deploys = |bug| {
         let stack = edited(
@@ -214,18 +193,16 @@ fn an_app_that_replies_but_no_longer_calls_its_store_has_not_survived() {
     assert_eq!(cells(&deploys(Some(("app", "gives-up"))), "not_judged"), ["store deploy"]);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn faults_aim_at_a_service_whose_work_ends_early() {
-    if has_python() {
-        let shop = Shop { layout: Layout::Early, bug: Some(("store", "twice")), ..SHOP };
-        let (_, report) = campaign(shop.stack(), "store", "reset,cut", "0..7");
-        assert!(cells(&report, "failed").contains(&"store lost reply".to_owned()), "{}", report["survival"]);
-    }
+    let shop = Shop { layout: Layout::Early, bug: Some(("store", "twice")), ..SHOP };
+    let (_, report) = campaign(shop.stack(), "store", "reset,cut", "0..7");
+    assert!(cells(&report, "failed").contains(&"store lost reply".to_owned()), "{}", report["survival"]);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_failure_goes_to_the_cell_of_the_fault_that_it_needs() {
     let failed_cells = |check: &str| {
         let writer = "sh -c 'echo >>starts; sync; while sleep 0.1; do date >>log; sync log || true; done'";
@@ -245,13 +222,9 @@ fn a_failure_goes_to_the_cell_of_the_fault_that_it_needs() {
     assert!(failed_cells("false").is_empty());
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_shared_volume_loses_power_with_all_its_hosts_or_its_cell_is_not_judged() {
-    if !has_python() || !has_busybox() {
-        return;
-    }
-
     let sharing = |bug, backup_faults: &str| {
         let volume = "image = 'image.tar'\nshared_volumes.'/data'.name = 'data'\n";
         let python = "mounts = { '/usr' = '/usr', '/lib' = '/lib', '/lib64' = '/lib64', '/test' = '.' }\nworking_dir = '/test'\n";
@@ -276,8 +249,8 @@ fn a_shared_volume_loses_power_with_all_its_hosts_or_its_cell_is_not_judged() {
     assert_has(&spared["survival"], "\"spared_sharer\":\"backup\"");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_files_of_a_corpus_displace_no_cell() {
     let stack = Stack::new(&format!("service.db = {{ {IDLE} }}"));
     let fuzz = "fuzz stack.toml --faults stop,pause,kill --corpus corpus --seeds 0..7";
@@ -288,8 +261,8 @@ fn the_files_of_a_corpus_displace_no_cell() {
     assert_eq!(cells(&again, "inconclusive"), ["db deploy", "db power loss", "db long pause"]);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_finding_is_stale_once_its_check_is_deleted() {
     let check = "check = [{ name = 'one start', after_recovery = 'test $(wc -l <starts) = 1' }]";
     let stack =
@@ -367,13 +340,9 @@ const MATRIX: &[Planted] = &[
     },
 ];
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn with_a_sound_check_each_bug_fails_its_cell_and_without_one_that_cell_is_not_green() {
-    if !has_python() {
-        return;
-    }
-
     let mut wrong = Vec::new();
     for planted in MATRIX {
         let shops = planted

@@ -1,15 +1,11 @@
 //! Faults have to meet the work of clients, in campaigns and in findings.
 
 use super::situations::{PYTHON, campaign, cells, cells_with_doubt, counter, edited};
-use super::{IDLE, Stack, assert_has, has_python};
+use super::{IDLE, Stack, assert_has};
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn faults_meet_a_client_that_is_done_at_once() {
-    if !has_python() {
-        return;
-    }
-
     let check = "[[check]]\nname = 'once'\non = 'db'\nafter_recovery = 'test $(wc -c <count) = 30'";
     let stack =
         edited(counter(&format!("[client.user]\nprogram = '{PYTHON} retry'\n{check}")), "'5s'", "'60s'");
@@ -38,13 +34,9 @@ fn a_campaign_whose_client_waits_until_the_faults_are_over_is_incomplete() {
     assert_eq!(cells_with_doubt(&campaign(&stack, "kill", 4, 0), "no_witness"), ["db power loss"]);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_finding_keeps_served_work_and_is_stale_without_any() {
-    if !has_python() {
-        return;
-    }
-
     let stack = counter(&format!(
         "faults = ['stop']\n[client.user]\nprogram = '{PYTHON} load'
 [[check]]\nname = 'one start'\non = 'db'\nafter_recovery = 'test $(wc -l <starts) = 1'

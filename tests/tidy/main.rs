@@ -7,6 +7,7 @@ mod cycles;
 mod features;
 mod pages;
 mod stages;
+mod tiers;
 
 use std::collections::BTreeSet;
 use std::fs;

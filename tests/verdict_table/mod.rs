@@ -183,8 +183,8 @@ fn mistakes_of(row: &Row, backend: Backend, text: &str) -> Vec<String> {
     cell.mistakes
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn every_output_shows_the_same_verdict() {
     let cells =
         ROWS.iter().flat_map(|row| row.drills.iter().map(move |(backend, text)| (row, *backend, *text)));

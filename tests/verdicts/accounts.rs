@@ -9,8 +9,8 @@ use crate::stacks::{IDLE, Stack, assert_has};
 
 const FORMATS: [&str; 5] = ["text", "json", "junit", "sarif", "github"];
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn every_format_shows_what_random_drills_leave_out_and_which_system_they_test() {
     let expects: Vec<String> =
         (0..12).map(|number| format!("{{ never.event.log = 'mismatch{number}' }}")).collect();
@@ -24,8 +24,8 @@ fn every_format_shows_what_random_drills_leave_out_and_which_system_they_test() 
     assert!(stack.read("page.html").contains("random drills leave out"));
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn each_distinct_supervised_exit_gets_a_drill_that_shows_it() {
     let script = "echo >>starts; sync; case $(wc -l <starts) in 2) echo error: stale lock $$; exit 1;; 3) echo error: no index; exit 1;; esac";
     let stack = service(script, "config.restart = 'on-failure'");
@@ -43,8 +43,8 @@ fn each_distinct_supervised_exit_gets_a_drill_that_shows_it() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_drill_that_the_budget_cuts_off_is_named() {
     let stack = Stack::new("").with("long.toml", "time_limit = '24h'\nnodes.count = 9");
 
@@ -117,8 +117,8 @@ fn the_built_in_cluster_never_stands_in_for_another_system_silently() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_severe_fault_is_drawn_for_the_host_that_survives_it_and_for_no_other() {
     let rest = format!(
         "service.other = {{ {IDLE}, setup = 'echo x >data' }}

@@ -1,7 +1,7 @@
 //! Checks that must not hold by an old answer, or because they cannot see what they are about.
 
 use super::service;
-use crate::stacks::{Stack, assert_has, has_python};
+use crate::stacks::{Stack, assert_has};
 
 /// Answers `leader` twice. Then it runs the Python code in its argument.
 const LEADER: &str = "import socket, sys
@@ -31,8 +31,8 @@ fn assert_ends(stack: &Stack, exit_code: i32, says: &str) {
     assert_has(&stack.run(exit_code), says);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "slow"]
 fn ready_needs_a_fresh_answer() {
     let probe = "config.ready.run = '[ ! -e hangs ] || sleep 999'\nexpect = [{ at_end.ready = true }]";
     assert_ends(&service("", probe), 0, "ready");
@@ -52,13 +52,9 @@ fn ready_needs_a_fresh_answer() {
     assert_has(&service("", &away("kill = 'db-1'")).run(0)["warnings"], "db-1 could not be asked");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "slow"]
 fn a_server_that_stops_answering_is_not_judged_by_what_it_was() {
-    if !has_python() {
-        return;
-    }
-
     let rest = "config.state.role = 'GET /'\nexpect = [{ at_end.state.contains = 'leader' }]";
     for (then, exit_code, says) in [
         ("pass", 0, "leader"),
@@ -71,13 +67,9 @@ fn a_server_that_stops_answering_is_not_judged_by_what_it_was() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "slow"]
 fn transactions_keep_their_order_and_no_read_invents_a_value() {
-    if !has_python() {
-        return;
-    }
-
     for (defect, eventual, exit_code, says) in [
         ("pass", false, 0, "workload"),
         ("pass", true, 0, "converges"),
@@ -95,8 +87,8 @@ fn transactions_keep_their_order_and_no_read_invents_a_value() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "slow"]
 fn what_a_drill_of_programs_would_overlook_is_reported() {
     let beside_known = |more| format!("{KNOWN_CHECK}\n{more}");
     let declared = r#"sed 's/:false/:false,\\"hit\\":false/' say.sh | sh -s rule"#;

@@ -46,8 +46,8 @@ fn shows_accepts_keys_in_any_order() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "slow"]
 fn junit_fails_the_case_of_a_broken_rule() {
     // The assertion holds in the first boot, so some drills reach its goal.
     let holds = SAY.replace("false", "true");
@@ -83,8 +83,8 @@ fn replaced_during_campaign(stack: &Stack, options: &str) -> String {
     })
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "slow"]
 fn a_program_that_is_replaced_during_a_campaign_is_named_and_not_called_non_deterministic() {
     let fails_after_restart =
         || service("test -e booted && exit 3; touch booted; sync", "fuzz.faults = ['restart']");
@@ -100,8 +100,8 @@ fn a_program_that_is_replaced_during_a_campaign_is_named_and_not_called_non_dete
     assert_eq!(untouched["changed_files"], Value::Null);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "slow"]
 fn a_campaign_without_effective_faults_shows_that_with_its_own_command_and_never_looks_complete() {
     let silent = "service.idle.program = 'sleep 1000'\nfuzz.faults = ['partition']";
     let stack = service("", silent);

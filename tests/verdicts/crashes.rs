@@ -27,8 +27,8 @@ int main(int count, char **args) {
     measures();
 }"#;
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_identity_of_a_crash_names_its_function_and_covers_no_other() {
     let mut stack = compiled(APP, "", "step = [{ at = '3s', stop = 'db' }]");
     let file = stack.read("stack.toml");
@@ -62,8 +62,8 @@ fn a_pattern_without_a_function_matches_as_it_always_has() {
     assert_has(&of_the_shell.run(1)["identity"], "no_crash on db in write2");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_handler_that_hangs_gets_a_warning_however_it_ends() {
     for step in ["", "{ at = '4500ms', restart = 'db' }", "{ at = '4500ms', crash = 'db' }"] {
         let stack = compiled(APP, "exec ./app hang", &format!("step = [{step}]"));

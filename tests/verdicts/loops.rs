@@ -21,8 +21,8 @@ int main(void) {
     printf("and is then %s\n", now() - sent < 20000 ? "fast" : "slow");
 }"#;
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_busy_poller_is_slowed_down_and_misses_nothing() {
     let run = compiled(POLLER, "", "client.user.program = './app'\nliveness.settle_within = '200s'").run(0);
 
@@ -31,8 +31,8 @@ fn a_busy_poller_is_slowed_down_and_misses_nothing() {
     assert_has(&run["warnings"], "`app` on user repeats a failing or empty `read`");
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_drill_with_far_too_much_work_is_stopped_and_saved() {
     let churns = "#include <sys/stat.h>\nint main(void) { for (;;) umask(0); }";
     let rest =
@@ -49,8 +49,8 @@ fn a_drill_with_far_too_much_work_is_stopped_and_saved() {
     stack.with("db.sh", "exec sleep 1000").json(&run, 0);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_service_that_keeps_failing_has_not_recovered_however_long_it_lives() {
     for (life, exit, failing_starts, code) in [
         ("2", 1, 999, 3),
@@ -70,8 +70,8 @@ fn a_service_that_keeps_failing_has_not_recovered_however_long_it_lives() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn an_unrelated_fault_in_each_life_of_the_drill_hides_no_crash_loop() {
     let rest = "config.restart = 'always'\nstep = [{ at = '500ms', dns_failure = 'db' }]";
 

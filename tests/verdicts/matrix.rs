@@ -1,7 +1,7 @@
 //! Every kind of defect, in every place and phase, under every restart policy, beside every kind of unrelated fault, through `run`,
 //! `fuzz` and `merge`. No such case exits with 0, and its twin without the defect does.
 //!
-//! `FIREDRILL_TEST_MATRIX=N` plays every Nth case; `.ci/nightly matrix` plays all.
+//! The nightly tier plays all cases, and CI a sample.
 
 use std::collections::BTreeSet;
 
@@ -250,11 +250,10 @@ step = [{steps}]
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "slow"]
 fn no_defect_passes_and_every_twin_does() {
-    let stride =
-        std::env::var("FIREDRILL_TEST_MATRIX").map_or(USUAL_STRIDE, |stride| stride.parse().unwrap());
+    let stride = if tier::is_nightly!() { 1 } else { USUAL_STRIDE };
     let mut twins = BTreeSet::new();
     let mut wrong = Vec::new();
 

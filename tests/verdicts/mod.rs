@@ -11,7 +11,7 @@ mod output;
 
 use std::process::Command;
 
-use crate::stacks::{IDLE, Stack, assert_has, has_python};
+use crate::stacks::{IDLE, Stack, assert_has};
 
 /// Has a segmentation fault after two seconds. Its argument says what its handler does.
 const FAULTY: &str = "#include <setjmp.h>
@@ -87,8 +87,8 @@ fn store(workload: &str, status: &str, rest: &str) -> Stack {
         .with("driver.py", DRIVER)
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "slow"]
 fn a_crash_is_a_fatal_signal_that_a_process_brings_on_itself() {
     let mut stack = service("", "config.restart = 'on-failure'").with("faulty.c", FAULTY);
     assert!(
@@ -115,8 +115,8 @@ fn a_crash_is_a_fatal_signal_that_a_process_brings_on_itself() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "slow"]
 fn waived_crashes_and_supervised_exits_are_listed_by_cause() {
     let script = "echo >>starts; test $(wc -l <starts) -le 3 || exec sleep 1000
         sleep 1.5; sh -c 'kill -BUS $$' 2>/dev/null; sleep 0.1; echo error: job $$ is stuck; exit 7";
@@ -133,8 +133,8 @@ fn waived_crashes_and_supervised_exits_are_listed_by_cause() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "slow"]
 fn a_disk_fault_excuses_the_process_that_it_struck() {
     let full = "{ at = '500ms', disk = { target = 'db', state = 'full' }, for = '1s' }";
     let restart = "{ at = '4999ms', restart = 'down' }";
@@ -153,8 +153,8 @@ fn a_disk_fault_excuses_the_process_that_it_struck() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "slow"]
 fn a_campaign_keeps_a_drill_for_each_check_that_it_missed() {
     let lossy = "service.db.setup = 'touch /run/data'\ncheck = [{ name = 'kept', after_recovery = 'ls /run/data || die' }]";
 
@@ -170,8 +170,8 @@ fn a_campaign_keeps_a_drill_for_each_check_that_it_missed() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "slow"]
 fn a_known_defect_hides_no_other() {
     let known = "fails = 'assertion: I1'";
     service("sh say.sh I1", known).run(0);
@@ -185,44 +185,42 @@ fn a_known_defect_hides_no_other() {
         service("set I1; . ./say.sh; set I2; . ./say.sh", known).run(1)["identity"],
         "assertion on db: I2"
     );
+}
 
-    if has_python() {
-        let steps = "step = [{ at = '1s', restart = 'db' }, { at = '3s', run = { on = 'db', command = 'sh say.sh I1' } }]";
-        for (known, other) in [(known, "linearizable"), ("fails = 'linearizable'", "assertion")] {
-            assert_has(&store("set", "unknown", &format!("{known}\n{steps}")).run(1)["identity"], other);
-        }
+#[tier::ci]
+#[test]
+fn a_known_defect_hides_no_other_in_a_history() {
+    let known = "fails = 'assertion: I1'";
+    let steps = "step = [{ at = '1s', restart = 'db' }, { at = '3s', run = { on = 'db', command = 'sh say.sh I1' } }]";
+    for (known, other) in [(known, "linearizable"), ("fails = 'linearizable'", "assertion")] {
+        assert_has(&store("set", "unknown", &format!("{known}\n{steps}")).run(1)["identity"], other);
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "slow"]
 fn a_node_that_never_listens_is_noticed_also_if_no_client_needs_it() {
-    if has_python() {
-        let rest =
-            format!("liveness.settle_within = '4s'\nservice.db.replicas = 2\n[config_for.db-1]\n{IDLE}");
-        assert_has(&store("set", "refused", &rest).run(3)["violation"]["fact"], "db-1 has never served");
+    let rest = format!("liveness.settle_within = '4s'\nservice.db.replicas = 2\n[config_for.db-1]\n{IDLE}");
+    assert_has(&store("set", "refused", &rest).run(3)["violation"]["fact"], "db-1 has never served");
 
-        let standby = store("set", "refused", &format!("{rest}\nrefused = ['not listening']"));
-        assert_has(&standby.run(0)["warnings"], "db-1 never served a client");
-    }
+    let standby = store("set", "refused", &format!("{rest}\nrefused = ['not listening']"));
+    assert_has(&standby.run(0)["warnings"], "db-1 never served a client");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "slow"]
 fn losses_that_unknown_answers_excuse_are_counted() {
-    if has_python() {
-        let rest = "clients.reads = '30%'\nconfig.restart = 'on-failure'
+    let rest = "clients.reads = '30%'\nconfig.restart = 'on-failure'
 step = [{ at = '500ms', crash = 'db' }, { at = '1600ms', crash = 'db' }]";
-        store("queue", "refused", rest).run(1);
-        assert_has(
-            &store("queue", "unknown", rest).run(0)["warnings"],
-            "the rule `unknown_answer` excuses that (",
-        );
-    }
+    store("queue", "refused", rest).run(1);
+    assert_has(
+        &store("queue", "unknown", rest).run(0)["warnings"],
+        "the rule `unknown_answer` excuses that (",
+    );
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "slow"]
 fn an_expectation_that_cannot_fail_gets_a_warning() {
     let kill = "step = [{ at = '3s', kill = 'c' }]\nnodes.count = 3";
     let view = "view = { on = 'a', members = ['a', 'b', 'c'] }";
@@ -237,8 +235,8 @@ fn an_expectation_that_cannot_fail_gets_a_warning() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "slow"]
 fn what_a_drill_could_not_judge_is_reported() {
     let check =
         |command| format!("check = [{{ name = 'c', always = 'test ! -e x || {{ rm x; {command}; }}' }}]");
@@ -266,8 +264,8 @@ expect = [{ at_end.ready = { is = true, on = ['db-0', 'db-1'] } }]";
     assert_eq!(service(&both, "").json("fuzz stack.toml --seeds 0..3", 4)["missed"][0], "m (sometimes)");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "slow"]
 fn operations_that_are_never_served_are_no_pass() {
     let driver = "import json, sys
 values, queue = {}, []
@@ -280,11 +278,9 @@ for op in map(json.loads, sys.stdin):
     print(json.dumps({'status': status, 'value': value}))";
 
     for (workload, says) in [("cas-register", "none was served"), ("queue", "element is lost")] {
-        if has_python() {
-            let run = store(workload, "", "").with("driver.py", driver).run(4);
-            assert_has(&run["violation"]["fact"], says);
-            assert_has(&run["warnings"], "without any fault");
-        }
+        let run = store(workload, "", "").with("driver.py", driver).run(4);
+        assert_has(&run["violation"]["fact"], says);
+        assert_has(&run["warnings"], "without any fault");
     }
 }
 

@@ -49,8 +49,8 @@ fn play(lines: &[String]) -> Record {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
 
+    #[tier::ci]
     #[test]
-    #[ignore = "runs in .ci/run"]
     fn nothing_that_a_program_prints_changes_the_kind_of_an_event_or_the_culprit(
         lines in prop::collection::vec((select(&OUR_WORDS[..]), prop_oneof![Just(""), select(&OUR_WORDS[..])]), 8)
     ) {

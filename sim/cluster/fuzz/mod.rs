@@ -52,8 +52,8 @@ mod tests {
     use crate::scenario::{LoadOptions, Scenario};
 
     /// What is drawn is a scenario like any other: written to a file, it is the same drill.
+    #[tier::nightly]
     #[test]
-    #[ignore = "slow"]
     fn a_drawn_drill_reads_back_from_its_file_as_the_same_drill() {
         std::thread::scope(|scope| {
             for profile in PROFILES {

@@ -84,8 +84,8 @@ fn a_partition_heals_and_the_cluster_settles() {
     assert_eq!(outcome.ineffective_faults, [""; 0]);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_same_seed_gives_the_same_run_and_another_seed_another() {
     let drill = scenario(STORM);
     let with = |seed, wire| {

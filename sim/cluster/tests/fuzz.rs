@@ -30,8 +30,8 @@ fn played(plan: &Plan) -> Report {
     play(plan, &mut |_| Wish::GoOn).expect("the profile draws what its venue can run")
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn no_drawn_drill_breaks_an_invariant_and_the_report_does_not_tell_how_many_threads_there_were() {
     let seeds = if plays_all() { 400 } else { 100 };
     let alone = played(&Plan { jobs: 1, ..plan(0, seeds) });
@@ -48,8 +48,8 @@ fn a_drill_of_a_campaign_counts_the_movements_that_were_accepted() {
     assert!(outcome.netting.is_some_and(|netting| netting.accepted > 0));
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_shards_of_a_campaign_merge_into_the_report_of_one_machine() {
     let campaign = without("late_round_restarts", 0, if plays_all() { 240 } else { 80 });
     let whole = played(&campaign);
@@ -68,8 +68,8 @@ fn a_campaign_that_ends_at_the_first_failure_ends_at_the_same_one_on_any_number_
     assert_eq!(played(&Plan { jobs: 4, ..campaign }), alone);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn what_is_kept_of_a_failure_is_small_and_replays() {
     for guard in part(["refutation", "late_round_restarts", "left_beats_alive", "silent_converted"]) {
         let campaign = Plan { fail_fast: true, ..without(guard, 0, 2_000) };

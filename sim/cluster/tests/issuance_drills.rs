@@ -126,8 +126,8 @@ const STILL: &[(&str, &str)] = &[
     ("failover-drill", "its numbers are a snapshot, and their relations a test below"),
 ];
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn every_drill_fails_without_the_rule_it_is_about() {
     let mut toothless = Vec::new();
     for (name, guard) in part(TEETH) {
@@ -167,8 +167,8 @@ fn rules_that_look_right(page: &str) -> Vec<(Vec<&str>, &str)> {
     rows.filter_map(|(drills, switch)| Some((drills, *switch.first()?))).collect()
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn every_rule_that_only_looks_right_is_broken_by_its_drills() {
     let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/cluster/issuance.md");
     let page = std::fs::read_to_string(page).expect("the page is there");
@@ -249,8 +249,8 @@ fn with_one_that_differs(odd: &str, key: &str, value: &str, fencing: &str) -> Sc
         .unwrap_or_else(|report| panic!("{report:?}\n{text}"))
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn one_node_that_differs_in_a_key_breaks_no_invariant() {
     let mut broken = Vec::new();
     for (key, value) in OTHERWISE {

@@ -44,8 +44,8 @@ fn a_takeover_is_seen_on_the_lanes_and_below_them() {
     insta::assert_snapshot!(plain(&text));
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn no_line_is_wider_than_the_terminal_however_many_lanes_there_are() {
     for path in ["gossip/partition-heal.toml", "issuance/failover-18.toml", "netting/store-away.toml"] {
         let (trace, outcome) = seen(path);

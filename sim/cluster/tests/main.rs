@@ -27,7 +27,7 @@ mod turmoil_support;
 
 /// Whether to play everything there is, as `.ci/nightly` does.
 fn plays_all() -> bool {
-    std::env::var_os("FIREDRILL_TEST_ALL").is_some()
+    tier::is_nightly!()
 }
 
 /// Of many things to play, all where [`plays_all`] says so, and else every eighth.

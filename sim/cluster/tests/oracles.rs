@@ -511,8 +511,8 @@ fn storm(seed: u64) -> Option<Violation> {
     c.settle()
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn random_storms_over_a_sound_core_break_nothing() {
     let seeds: u64 = std::env::var("STORMS").ok().and_then(|n| n.parse().ok()).unwrap_or(40);
     let broken: Vec<_> = (0..seeds).filter_map(|seed| Some((seed, storm(seed)?))).collect();

@@ -166,8 +166,8 @@ fn included() -> Scenario {
     .unwrap_or_else(|report| panic!("{report:?}"))
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn symbols_of_a_drill_that_includes_another_draw_the_same_hosts_in_its_artifact() {
     let scenario = included();
     for seed in 0..20 {

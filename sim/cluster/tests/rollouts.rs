@@ -56,8 +56,8 @@ fn settings(drill: &Scenario, which: usize) -> toml::Table {
     all[which % all.len()].parse().unwrap()
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn random_drills_pass_when_their_restarts_bring_settings() {
     let seeds: u64 = std::env::var("FIREDRILL_TEST_SEEDS").map_or(40, |seeds| seeds.parse().unwrap());
     let mut played = 0;

@@ -161,8 +161,8 @@ fn scenarios(folder: &Path, found: &mut Vec<PathBuf>) {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn every_scenario_of_the_repository_conforms_to_the_schema() {
     let mut paths = Vec::new();
     scenarios(Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../../scenarios")), &mut paths);

@@ -71,8 +71,8 @@ fn shipped() -> Vec<PathBuf> {
     found
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn every_shipped_scenario_survives_being_written_and_runs_the_same() {
     let played: Vec<_> = part(shipped()).collect();
     for path in shipped() {

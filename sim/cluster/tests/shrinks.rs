@@ -92,20 +92,20 @@ fn every_sabotage_shrinks(profile: &dyn Profile, seeds: u64) {
     assert!(median(sizes.iter().map(|size| size.hosts).collect()) <= 3, "{sizes:?}");
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn what_every_sabotage_of_gossip_breaks_is_shown_by_a_few_steps_on_a_few_hosts() {
     every_sabotage_shrinks(&Gossip, SEEDS);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn what_every_sabotage_of_issuance_breaks_is_shown_by_a_few_steps_on_a_few_hosts() {
     every_sabotage_shrinks(&Issuance, ISSUANCE_SEEDS);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn every_proposal_is_a_scenario_that_the_reader_takes() {
     let venue = |seed| if seed % 3 == 0 { Venue::Full } else { Venue::Fast };
     let drawn = (0..12).map(|seed| Gossip.draw(seed, venue(seed)));
@@ -159,8 +159,8 @@ fn refutation() -> (Scenario, RunOptions, Failure) {
     caught(&Gossip, row, SEEDS).expect("a drawn drill misses refutation")
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_same_drill_shrinks_to_the_same_one() {
     let (drill, wants, failure) = refutation();
     let (one, other) = (shrunk(&drill, &wants, &failure), shrunk(&drill, &wants, &failure));
@@ -168,8 +168,8 @@ fn the_same_drill_shrinks_to_the_same_one() {
     assert_eq!((one.runs, one.outcome.digest), (other.runs, other.outcome.digest));
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn an_incident_of_so_many_nodes_stays_one_where_nodes_are_to_be_kept() {
     let (drill, wants, failure) = refutation();
     let names =
@@ -183,8 +183,8 @@ fn an_incident_of_so_many_nodes_stays_one_where_nodes_are_to_be_kept() {
     );
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn what_is_minimal_does_not_shrink_further() {
     let (drill, wants, failure) = refutation();
     let once = shrunk(&drill, &wants, &failure);
@@ -325,8 +325,8 @@ fn a_drill_that_passes_without_its_steps_shrinks_to_one_that_does() {
     assert_eq!(run(&healthy, &RunOptions::default()).unwrap().verdict, Verdict::Pass, "{file}");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_wire_stays_unless_the_caller_lets_it_go() {
     let (drill, wants, failure) = refutation();
     let full = RunOptions { wire: Some(Wire::Full), ..wants };

@@ -186,8 +186,8 @@ fn a_paused_node_departs_when_it_resumes() {
     assert_eq!(drill.seen.ended, [(1, 0, true)]);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_long_pause_with_many_peers_does_not_overflow_the_listener() {
     let mut drill = Drill::with(12, 1, 10, |_| {});
     drill.until_ms(2000);
@@ -264,8 +264,8 @@ fn what_was_held_is_delivered_in_order_when_released() {
     assert_eq!(drill.engine.stats().frames_lost, 0);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn many_dials_held_for_long_are_released_at_once() {
     let mut drill = Drill::with(14, 1, 10, |_| {});
     let to_b: Vec<_> = (0..14).filter(|host| *host != 1).map(|host| (HostIx(host), B)).collect();

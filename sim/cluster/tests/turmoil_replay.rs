@@ -58,8 +58,8 @@ fn busy_drill(seed: u64, tick_ms: u64, may_leap: bool) -> Drill {
     drill
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn leaping_over_idle_ticks_moves_no_event() {
     for (seed, tick_ms) in [(1, 1), (2, 1), (3, 10), (4, 10)] {
         let [leaping, ticking] = [true, false].map(|may_leap| busy_drill(seed, tick_ms, may_leap).seen);

@@ -1,7 +1,5 @@
 //! What programs find when they ask the system: Python asks, as it is on most machines, at a fixed address.
 
-use std::path::Path;
-
 use firedrill::outcome::Failure;
 
 use crate::power::{found, power_loss};
@@ -10,32 +8,20 @@ use crate::{drill, play, told};
 pub(crate) const PYTHON: &str = "/usr/bin/python3";
 const ENDS: &str = "[oracles.off]\nstays_up = \"it ends when it has asked\"\n";
 
-/// Whether there is a Python to test with.
-pub(crate) fn has_python() -> bool {
-    let exists = Path::new(PYTHON).exists();
-    assert!(exists || std::env::var_os("FIREDRILL_TEST_ALL").is_none(), "{PYTHON} is missing: install it");
-    if !exists {
-        crate::skipped(&format!("there is no {PYTHON}"));
-    }
-    exists
-}
-
-/// What a Python program prints on one node or several; nothing where there is no Python.
-fn python(nodes: usize, code: &str) -> Option<String> {
-    if !has_python() {
-        return None;
-    }
+/// What a Python program prints on one node or several.
+fn python(nodes: usize, code: &str) -> String {
     let files = format!("files = {{ \"ask.py\" = '''{code}''' }}\n{ENDS}");
-    Some(told(&play(&drill(nodes, &format!("{PYTHON} -u ask.py"), &files), 1)))
+    told(&play(&drill(nodes, &format!("{PYTHON} -u ask.py"), &files), 1))
 }
 
 pub(crate) fn assert_told(nodes: usize, code: &str, expected: &[&str]) {
-    let Some(told) = python(nodes, code) else { return };
+    let told = python(nodes, code);
     for line in expected {
         assert!(told.lines().any(|told| told.contains(line)), "{line:?} is missing:\n{told}");
     }
 }
 
+#[tier::needs(python)]
 #[test]
 fn nodes_have_the_same_fixed_addresses_and_memory_of_their_own() {
     let code = "import socket, time\nme = socket.gethostname()\nfor _ in range(3):\n  time.sleep(1)\n  print(me, time.time())";
@@ -43,6 +29,7 @@ fn nodes_have_the_same_fixed_addresses_and_memory_of_their_own() {
     assert_told(3, code, &expected);
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_program_finds_the_interfaces_of_its_machine() {
     assert_told(2, "import socket\nprint(socket.if_nameindex())", &["[(1, 'lo'), (2, 'eth0')]"]);
@@ -50,6 +37,7 @@ fn a_program_finds_the_interfaces_of_its_machine() {
     assert!(addresses.contains("10.0.0.1") && addresses.contains("10.0.0.2"), "{addresses}");
 }
 
+#[tier::needs(python)]
 #[test]
 fn signals_come_when_a_timer_ends_and_can_be_read_from_a_file() {
     let code = "import signal, time
@@ -66,6 +54,7 @@ print('reads', struct.unpack('I', os.read(file, 128)[:4])[0])";
     assert_told(1, code, &["rings at 1002", "rings at 1005", "(2.0, 3.0) 2", "reads 10"]);
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_socket_with_a_path_is_a_file_that_a_restart_has_to_remove() {
     let code = "import os, socket, stat
@@ -81,6 +70,7 @@ print('bound again')";
     assert_told(1, code, &["is a file True", "Address already in use", "bound again"]);
 }
 
+#[tier::needs(python)]
 #[test]
 fn what_a_machine_says_of_itself_has_the_formats_of_linux_and_repeats() {
     let code = "import os, time
@@ -111,6 +101,7 @@ print(os.cpu_count(), 'processors', text('cpuinfo').count('model name'))";
     assert_eq!(python(1, code), python(1, code));
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_program_handles_its_own_faults_as_runtimes_do() {
     let code = "import ctypes, mmap
@@ -128,11 +119,9 @@ print('goes on with', page[0])";
     assert_told(1, code, &["signal 11 is about the page: True", "goes on with 7"]);
 }
 
+#[tier::needs(python)]
 #[test]
 fn links_and_scripts_are_started_as_linux_does() {
-    if !has_python() {
-        return;
-    }
     let folder = std::env::temp_dir().join(format!("firedrill-links-{}", std::process::id()));
     std::fs::create_dir_all(&folder).unwrap();
     let (link, script) = (folder.join("linked"), folder.join("script"));
@@ -153,6 +142,7 @@ print(os.readlink('/proc/self/exe') == os.path.realpath(sys.argv[1]), name(31), 
     std::fs::remove_dir_all(folder).unwrap();
 }
 
+#[tier::needs(python)]
 #[test]
 fn every_file_keeps_its_number_and_no_other_one_gets_it() {
     let code = "import os, shutil
@@ -173,6 +163,7 @@ print('stays', before == number('/etc/passwd'), here == number('asked.py'))";
     assert_told(1, code, &["200 files", "stays True True"]);
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_peer_that_lost_power_is_noticed_by_keepalive() {
     let code = "import socket, time
@@ -188,14 +179,12 @@ for option, value in (socket.TCP_KEEPIDLE, 3), (socket.TCP_KEEPINTVL, 1), (socke
 try: peer.recv(1)
 except OSError as error: print(error.strerror, 'after', round(time.monotonic() - 1000), 's')";
     let dies = format!("{ENDS}[[step]]\nat = \"2s\"\nkill = \"b\"\n");
-    if !has_python() {
-        return;
-    }
     let files = format!("files = {{ \"ask.py\" = '''{code}''' }}\n{dies}");
     let told = told(&play(&drill(2, &format!("{PYTHON} -u ask.py"), &files), 1));
     assert!(told.contains("Connection timed out after 6 s"), "{told}");
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_program_has_the_same_addresses_however_many_simulations_there_are() {
     let code = "thing = object()\nprint('at', id(thing))";
@@ -206,6 +195,7 @@ fn a_program_has_the_same_addresses_however_many_simulations_there_are() {
     assert!(told.iter().all(|other| *other == told[0]), "{told:#?}");
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_thread_that_has_simulated_can_start_processes() {
     let _ = python(1, "print(1)");
@@ -214,6 +204,7 @@ fn a_thread_that_has_simulated_can_start_processes() {
     assert!(date.status.success(), "{date:?}");
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_server_may_give_up_on_a_full_disk_and_may_not_crash() {
     let code = |ends: &str| {
@@ -231,13 +222,12 @@ while True:
         let files = format!("files = {{ \"ask.py\" = '''{}''' }}\n{full}", code(ends));
         play(&drill(1, &format!("{PYTHON} -u ask.py"), &files), 1).failure()
     };
-    if has_python() {
-        // It is not blamed, but no node is left to show that it recovers.
-        assert_eq!(failure("os._exit(1)"), Some(Failure::Invariant("checked".to_owned())));
-        assert_eq!(failure("os.kill(os.getpid(), 11)"), Some(Failure::Invariant("stays_up".to_owned())));
-    }
+    // It is not blamed, but no node is left to show that it recovers.
+    assert_eq!(failure("os._exit(1)"), Some(Failure::Invariant("checked".to_owned())));
+    assert_eq!(failure("os.kill(os.getpid(), 11)"), Some(Failure::Invariant("stays_up".to_owned())));
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_call_that_a_signal_interrupts_goes_on_where_the_handler_asks_for_that() {
     let code = "import ctypes, os, signal, threading, time
@@ -251,6 +241,7 @@ print('read', read(reader, ctypes.create_string_buffer(1), 1), 'at', round(time.
     assert_told(1, code, &["read 1 at 1001.0"]);
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_lock_belongs_to_whoever_opened_the_file_and_goes_with_it() {
     let code = "import fcntl, os, threading, time
@@ -274,11 +265,10 @@ print(4, 'has it after', round(time.monotonic() - 1000), 's')";
     ];
     assert_told(1, code, &expected);
     let takes = "import fcntl; held = open('file'); fcntl.flock(held, fcntl.LOCK_EX | fcntl.LOCK_NB)";
-    if has_python() {
-        assert_eq!(found(&power_loss(1, takes, &format!("{takes}; print('found it free')"))), "it free");
-    }
+    assert_eq!(found(&power_loss(1, takes, &format!("{takes}; print('found it free')"))), "it free");
 }
 
+#[tier::needs(python)]
 #[test]
 fn who_sends_datagrams_to_a_closed_port_of_its_own_machine_is_told() {
     let code = "import select, socket
@@ -305,6 +295,7 @@ print(3, told(lambda: client.send(b'x')), told(lambda: client.send(b'yes')), ser
     );
 }
 
+#[tier::needs(python)]
 #[test]
 fn who_waits_for_data_or_sleeps_learns_how_long_it_took() {
     let code = "import ctypes, signal, socket, struct, time
@@ -320,6 +311,7 @@ print('left', libc.sleep(10), 's')";
     assert_told(1, code, &["read -1 after 2 s", "left 7 s"]);
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_timer_that_is_set_to_the_past_fires_and_does_not_stop_time() {
     let code = "import ctypes, os, struct, time
@@ -335,13 +327,12 @@ time.sleep(2)
 client.setsockopt(socket.IPPROTO_TCP, socket.TCP_KEEPIDLE, 1)
 client.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
 time.sleep(1)";
-    if has_python() {
-        let files = format!("files.'ask.py' = '''{code}'''\nends = true");
-        let outcome = play(&drill(1, &format!("{PYTHON} ask.py"), &files), 1);
-        assert!(outcome.failure().is_none() && told(&outcome).contains("fired 1"), "{:?}", outcome.violation);
-    }
+    let files = format!("files.'ask.py' = '''{code}'''\nends = true");
+    let outcome = play(&drill(1, &format!("{PYTHON} ask.py"), &files), 1);
+    assert!(outcome.failure().is_none() && told(&outcome).contains("fired 1"), "{:?}", outcome.violation);
 }
 
+#[tier::needs(python)]
 #[test]
 fn the_random_device_of_cpp_follows_the_seed() {
     let code = "import ctypes
@@ -351,11 +342,12 @@ string = (ctypes.c_size_t * 4)(ctypes.addressof(token), 7)
 library._ZNSt13random_device7_M_initERKNSt7__cxx1112basic_stringIcSt11char_traitsIcESaIcEEE(device, string)
 drawn = [library._ZNSt13random_device9_M_getvalEv(device) for _ in range(20)]
 print(len(set(drawn)), 'numbers', drawn)";
-    let Some(first) = python(1, code) else { return };
+    let first = python(1, code);
     assert!(first.contains("20 numbers"), "{first}");
-    assert_eq!(python(1, code), Some(first));
+    assert_eq!(python(1, code), first);
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_thread_that_spins_lets_the_one_run_that_it_waits_for_and_the_run_repeats() {
     let code = "import ctypes, threading, time
@@ -365,11 +357,12 @@ libc.pthread_spin_lock(ctypes.byref(lock))
 threading.Timer(0.1, libc.pthread_spin_unlock, [ctypes.byref(lock)]).start()
 libc.pthread_spin_lock(ctypes.byref(lock))
 print('locked at', time.monotonic())";
-    let Some(first) = python(1, code) else { return };
+    let first = python(1, code);
     assert!(first.contains("locked at 1000.1"), "{first}");
-    assert_eq!(python(1, code), Some(first));
+    assert_eq!(python(1, code), first);
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_loop_that_counts_on_the_heap_is_no_spin() {
     // After the fork, its counters are in pages that the two processes take turns at.
@@ -387,10 +380,11 @@ if os.fork() == 0:
     time.sleep(1)
     os._exit(0)
 print('paused:', alone + scan() > 0.001)";
-    let Some(printed) = python(1, code) else { return };
+    let printed = python(1, code);
     assert!(printed.contains("paused: False"), "{printed}");
 }
 
+#[tier::needs(python)]
 #[test]
 fn proc_lists_tcp_sockets() {
     let code = "import socket
@@ -411,6 +405,7 @@ setpriv --reuid 7 --regid 8 --clear-groups id; exec sleep 100";
     assert_eq!((run, var, count("uid=7(lp) gid=8(mail)")), (2, 1, 2), "{told}");
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_thread_that_only_dozes_oversleeps_by_less_than_a_tick() {
     let code = "import os, time
@@ -426,6 +421,7 @@ print('busy', longest(os.getppid, 2e-5), 'dozing', longest(int, 1e-4), 'yielding
     assert_told(1, code, &["busy 50 dozing 799 yielding 3199"]);
 }
 
+#[tier::needs(python)]
 #[test]
 fn an_address_that_a_program_cannot_have_is_taken_if_it_only_tries() {
     let code = "import ctypes

@@ -56,8 +56,8 @@ pub(crate) fn scenarios() -> Vec<DrillSpec> {
     files.iter().map(|file| scenario(file)).collect()
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn the_drills_of_the_examples_end_as_they_say() {
     for scenario in scenarios() {
         let outcome = run_drill_twice(&Programs, &scenario, Options::TOLD).expect("it is configured");

@@ -5,7 +5,7 @@ use std::fs;
 use std::os::unix::fs::{MetadataExt, symlink};
 use std::path::{Path, PathBuf};
 
-use crate::calls::{PYTHON, has_python};
+use crate::calls::PYTHON;
 use crate::{drill, play, told};
 
 const READS: &str = "the files of the test can be read";
@@ -44,9 +44,6 @@ fn both(code: &str, folder: &Path, other: &Path) -> (String, String) {
 
 /// A program that changes what is in a folder of this machine does that on Linux and in a simulation alike, where nothing changes.
 fn assert_as_on_linux(name: &str, fill: impl Fn(&Path), code: &str) {
-    if !has_python() {
-        return;
-    }
     let folder =
         |kind: &str| std::env::temp_dir().join(format!("firedrill-{name}-{kind}-{}", std::process::id()));
     let (real, simulated) = (folder("real"), folder("simulated"));
@@ -85,6 +82,7 @@ def show(folder='.'):
     tell(at, {name: said.replace(here, '') for name, said in names.items()})
 "#;
 
+#[tier::needs(python)]
 #[test]
 fn a_program_finds_the_permissions_and_times_that_it_gave_its_files() {
     let fill = |folder: &Path| fs::write(folder.join("old"), "of this machine").unwrap();
@@ -106,6 +104,7 @@ tell('the end')
     assert_as_on_linux("modes", fill, code);
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_folder_that_is_a_link_by_now_leads_a_program_nowhere() {
     let fill = |folder: &Path| {
@@ -128,6 +127,7 @@ tell('the end')
     assert_as_on_linux("replaced", fill, code);
 }
 
+#[tier::needs(python)]
 #[test]
 fn no_path_leads_a_program_to_change_files_of_this_machine() {
     let fill = |folder: &Path| {
@@ -184,11 +184,9 @@ tell('the end')"#;
     assert_as_on_linux("links", fill, code);
 }
 
+#[tier::needs(python)]
 #[test]
 fn files_in_shared_memory_and_devices_of_this_machine_are_not_changed() {
-    if !has_python() {
-        return;
-    }
     let shared = PathBuf::from(format!("/dev/shm/firedrill-{}", std::process::id()));
     fs::write(&shared, "of this machine").unwrap();
     let code = format!(
@@ -209,6 +207,7 @@ print(attempt('/dev/ptmx', os.O_RDWR), open('{}').read(), flush=True)",
     assert!(told.contains("No such device or address changed machine\n"), "{told}");
 }
 
+#[tier::needs(python)]
 #[test]
 fn names_change_as_on_linux() {
     let fill = |folder: &Path| {
@@ -251,6 +250,7 @@ tell('the end')"#;
     assert_as_on_linux("names", fill, code);
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_lock_on_a_range_belongs_to_whoever_opened_the_file() {
     let code = r#"def lock(file, kind, start=0, length=0, command=37):
@@ -273,6 +273,7 @@ tell('the end')"#;
     assert_as_on_linux("ranges", |_| (), code);
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_file_was_changed_when_it_was_written_last() {
     let code = r#"import time

@@ -7,7 +7,7 @@ use firedrill::fuzz::{self, Limits};
 use firedrill::seeds::Seeds;
 use firedrill_host::Programs;
 
-use crate::calls::{PYTHON, has_python};
+use crate::calls::PYTHON;
 use crate::{drill, play, told};
 
 /// Why a drill of a program has no outcome.
@@ -21,8 +21,8 @@ fn python(code: &str) -> String {
     format!("files = {{ \"ask.py\" = \'\'\'{code}\'\'\' }}\n")
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_program_that_never_waits_has_no_outcome() {
     let spins = refused("/bin/sh -c 'while :; do :; done'", "");
     assert!(spins.contains("a has computed for 10 s without a system call"), "{spins}");
@@ -32,6 +32,7 @@ const RESERVE: &str = "import mmap, os
 def reserve(terabytes): return mmap.mmap(-1, terabytes << 40, mmap.MAP_PRIVATE, 0)
 ";
 
+#[tier::needs(python)]
 #[test]
 fn random_hints_leave_room_for_three_huge_reservations() {
     let code = "import ctypes
@@ -41,22 +42,17 @@ print('reserved', len([reserve(8) for _ in range(3)]))";
     crate::calls::assert_told(1, &format!("{RESERVE}{code}"), &["reserved 3"]);
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_program_that_lacks_addresses_is_not_to_blame_even_if_it_shuts_down_cleanly() {
-    if !has_python() {
-        return;
-    }
-
     let code = "try: reserve(70)\nfinally: os.fsync(os.open('log', os.O_CREAT | os.O_WRONLY))";
     let told = refused(&format!("{PYTHON} -u ask.py"), &python(&format!("{RESERVE}{code}")));
     assert!(told.contains("a reserves 71680 GB of addresses"), "{told}");
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_program_that_gives_up_on_what_it_was_refused_is_not_to_blame() {
-    if !has_python() {
-        return;
-    }
     let ask = format!("{PYTHON} -u ask.py");
     let call = "import ctypes\nif ctypes.CDLL(None).ptrace(0, 0, 0, 0) < 0: exit('no debugger')";
     let told = refused(&ask, &python(call));
@@ -98,13 +94,14 @@ fn the_command_says_that_it_cannot_run_the_drill_and_keeps_no_finding() {
     assert_eq!((played.refused, played.found), (Some(0), Vec::new()));
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_program_that_prints_without_end_has_no_verdict() {
     let told = refused(&format!("/usr/bin/yes {}", "y".repeat(4000)), "");
     assert!(told.contains("a prints more than 128 MB"), "{told}");
 }
 
+#[tier::needs(python)]
 #[test]
 fn past_a_limit_of_its_machine_a_program_gets_what_linux_would_give_it() {
     let code = "import mmap, os
@@ -130,6 +127,7 @@ print('processes', [attempt(lambda: os.fork() or time.sleep(9)) for _ in range(3
     crate::calls::assert_told(1, code, &expected);
 }
 
+#[tier::needs(python)]
 #[test]
 fn five_hundred_processes_live_at_once_and_some_reserve_terabytes() {
     let code = "import mmap, os, signal, subprocess
@@ -150,14 +148,13 @@ print('ended', {os.wait()[1] for _ in forked + started})";
     crate::calls::assert_told(1, code, &["alive 501", "ended {0}"]);
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_child_that_crashes_is_named_with_its_file() {
-    if has_python() {
-        let code = "import ctypes, os\nos.fork() or ctypes.string_at(8)\nos.wait()";
-        let told = told(&play(&drill(1, &format!("{PYTHON} ask.py"), &(python(code) + "ends = true")), 1));
-        assert!(
-            told.contains("] crashes: segmentation fault at address 0x8, by the instruction at libc.so.6+0x"),
-            "{told}"
-        );
-    }
+    let code = "import ctypes, os\nos.fork() or ctypes.string_at(8)\nos.wait()";
+    let told = told(&play(&drill(1, &format!("{PYTHON} ask.py"), &(python(code) + "ends = true")), 1));
+    assert!(
+        told.contains("] crashes: segmentation fault at address 0x8, by the instruction at libc.so.6+0x"),
+        "{told}"
+    );
 }

@@ -93,8 +93,8 @@ fn a_program_that_ends_unasked_fails_the_drill() {
     assert_eq!((broken.oracle, &*broken.fact), ("stays_up", "a exits with code 1"));
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_server_that_is_not_ready_says_what_it_was_asked_and_what_came_back() {
     let server = format!("{} {{index}} {{peers:9000}}", example("kv").display());
     for (ready, told) in [
@@ -120,8 +120,8 @@ fn what_cannot_run_is_refused_with_the_reason() {
     }
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_replicated_store_survives_random_drills_and_the_same_seed_gives_the_same_run() {
     let (store, words) = (store(""), Words::<Programs>::of_system());
     for seed in 0..20 {
@@ -134,8 +134,8 @@ fn a_replicated_store_survives_random_drills_and_the_same_seed_gives_the_same_ru
     assert_ne!(play(&store, 1).digest, play(&store, 2).digest);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_store_that_answers_before_its_log_is_on_disk_loses_what_it_acknowledged() {
     let (store, words) = (store(" --no-sync"), Words::<Programs>::of_system());
     let fails = |seed: &u64| {
@@ -146,18 +146,16 @@ fn a_store_that_answers_before_its_log_is_on_disk_loses_what_it_acknowledged() {
     assert!((0..1_000).any(|seed| fails(&seed)), "no seed notices");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_server_at_the_loopback_address_is_not_there_for_other_hosts() {
     let split = Failure::Invariant("answers_clients".to_owned());
     assert_eq!(play(&store(" --loopback"), 1).failure(), Some(split));
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_node_that_hangs_while_the_others_serve_fails_the_drill_by_its_name() {
-    if !calls::has_python() {
-        return;
-    }
     // Up to a time of their own, nodes answer every client, and then none.
     let serves_until = |node_c: u32, refusal: &str| {
         let code = format!(
@@ -190,32 +188,21 @@ while True:
     assert!(is_missed(serves_until(7, "pass")));
 }
 
-/// A server that others wrote, by the variable that names it: `.ci/servers` installs them.
-fn server(variable: &str) -> Option<String> {
-    let server = std::env::var(variable).ok();
-    let is_required = std::env::var_os("FIREDRILL_TEST_SERVERS_REQUIRED").is_some();
-    assert!(server.is_some() || !is_required, "{variable} names no server: run the tests by .ci/servers");
-    if server.is_none() {
-        skipped(&format!("{variable} names no server; .ci/servers provides it"));
-    }
-    server
+/// A range of this many new seeds if the nightly script has chosen a first one, and otherwise `0..usual`.
+fn seeds_of_the_day(count: u64, usual: u64) -> std::ops::Range<u64> {
+    let Ok(first) = std::env::var("FIREDRILL_TEST_FIRST_SEED") else { return 0..usual };
+    let first: u64 = first.parse().expect("FIREDRILL_TEST_FIRST_SEED is a number");
+    first..first + count
 }
 
-/// Says that this test checks nothing. The harness hides what `eprintln!` prints in a test that passes.
-fn skipped(why: &str) {
-    use std::io::Write as _;
-    let test = std::thread::current().name().unwrap_or("a test").to_owned();
-    writeln!(std::io::stderr(), "skipped {test}: {why}").expect("standard error is there");
-}
-
-/// A Redis server that syncs its log this often, where there is one.
-fn redis(syncs: &str) -> Option<DrillSpec> {
-    let server = server("FIREDRILL_TEST_REDIS")?;
-    let command = format!("{server} --appendonly yes --appendfsync {syncs} --save '' --protected-mode no");
+/// A Redis server that syncs its log this often.
+fn redis(syncs: &str) -> DrillSpec {
+    let command =
+        format!("redis-server --appendonly yes --appendfsync {syncs} --save '' --protected-mode no");
     let speaks =
         "write = \"REDIS SET {key} {value}\"\nread = \"REDIS GET {key}\"\nready = \"TCP :6379 PING\"\n";
     let power_loss = "[[step]]\nat = \"3700ms\"\nkill = \"a\"\n[[step]]\nat = \"5s\"\nrestart = \"a\"\n";
-    Some(drill(1, &command, &format!("{speaks}{power_loss}")))
+    drill(1, &command, &format!("{speaks}{power_loss}"))
 }
 
 #[test]
@@ -226,9 +213,10 @@ fn a_full_disk_refuses_a_write_and_the_store_says_so() {
     assert_eq!((drilled.failure(), drilled.idle.len()), (None, 0), "{}", told(&drilled));
 }
 
+#[tier::needs(redis)]
 #[test]
 fn a_server_that_nobody_here_wrote_keeps_what_it_synced_and_nothing_else() {
-    let (Some(always), Some(every_second)) = (redis("always"), redis("everysec")) else { return };
+    let (always, every_second) = (redis("always"), redis("everysec"));
     for broken in (0..10).filter_map(|seed| play(&always, seed).violation) {
         // A real Redis does not start either if its log ends in zeros.
         assert!(broken.fact.contains("Bad file format reading the append only file"), "{}", broken.fact);
@@ -238,26 +226,23 @@ fn a_server_that_nobody_here_wrote_keeps_what_it_synced_and_nothing_else() {
 }
 
 /// An etcd cluster, of which one member is cut off, with clients that read like this.
-fn etcd(read: &str) -> Option<DrillSpec> {
-    let server = server("FIREDRILL_TEST_ETCD")?;
-    let command = format!(
-        "{server} --name {{node}} --data-dir data --enable-v2 \
-         --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://{{node}}:2379 \
-         --listen-peer-urls http://0.0.0.0:2380 --initial-advertise-peer-urls http://{{node}}:2380 \
-         --initial-cluster a=http://a:2380,b=http://b:2380,c=http://c:2380"
-    );
+fn etcd(read: &str) -> DrillSpec {
+    let command = "etcd --name {node} --data-dir data --enable-v2 \
+         --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://{node}:2379 \
+         --listen-peer-urls http://0.0.0.0:2380 --initial-advertise-peer-urls http://{node}:2380 \
+         --initial-cluster a=http://a:2380,b=http://b:2380,c=http://c:2380";
     let speaks = format!(
         "ready = \"GET :2379/health\"\nwrite = \"PUT :2379/v2/keys/{{key}}?value={{value}}\"\n\
          read = \"GET :2379/v2/keys/{{key}}{read}\"\nvalue = '\"value\":\"{{value}}\"'\n"
     );
     let cut = "[clients]\nevery = \"20ms\"\n[[step]]\nat = \"4s\"\nisolate = \"b\"\nfor = \"3s\"\n";
-    Some(drill(3, &command, &format!("{speaks}{cut}")))
+    drill(3, command, &format!("{speaks}{cut}"))
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn an_etcd_cluster_reads_what_was_written_only_if_it_asks_a_quorum() {
-    let (Some(local), Some(quorum)) = (etcd(""), etcd("?quorum=true")) else { return };
+    let (local, quorum) = (etcd(""), etcd("?quorum=true"));
     let played = run_drill_twice(&Programs, &quorum, Options::default()).expect("it is configured");
     let played = played.unwrap_or_else(|parting| panic!("{parting}"));
     assert_eq!(played.failure(), None);

@@ -3,7 +3,7 @@
 
 use firedrill::drill::Outcome;
 
-use crate::calls::{PYTHON, assert_told, has_python};
+use crate::calls::{PYTHON, assert_told};
 use crate::{drill, play, told};
 
 fn shell(script: &str, more: &str) -> Outcome {
@@ -11,14 +11,10 @@ fn shell(script: &str, more: &str) -> Outcome {
 }
 
 /// The story of two nodes that run one Python program.
-fn pair(code: &str, more: &str) -> Option<String> {
+fn pair(code: &str, more: &str) -> String {
     let code = format!("import os, socket, struct, time\nme = socket.gethostname()\n{code}");
-    has_python().then(|| {
-        told(&play(
-            &drill(2, &format!("{PYTHON} -uS ask.py"), &format!("files.'ask.py' = '''{code}'''\n{more}")),
-            1,
-        ))
-    })
+    let files = format!("files.'ask.py' = '''{code}'''\n{more}");
+    told(&play(&drill(2, &format!("{PYTHON} -uS ask.py"), &files), 1))
 }
 
 /// When the story has each line, in whole seconds.
@@ -71,6 +67,7 @@ fn a_power_loss_empties_shared_memory() {
     assert_eq!(seconds_of(&shell(script, steps), "kept"), [2]);
 }
 
+#[tier::needs(python)]
 #[test]
 fn root_gives_up_its_rights_for_good() {
     let code = "import threading
@@ -89,7 +86,7 @@ os.setgid(33)
 os.setuid(33)
 os.mkdir('given/own')
 print(me, os.getresuid(), os.stat('given/own').st_uid, attempt(os.setuid, 0), attempt(os.kill, root, 15), attempt(os.mkdir, 'new'))";
-    let Some(told) = pair(code, "root = true\nends = true") else { return };
+    let told = pair(code, "root = true\nends = true");
     assert!(told.contains("a for now Permission denied done\n"), "{told}");
     assert!(
         told.contains(
@@ -99,6 +96,7 @@ print(me, os.getresuid(), os.stat('given/own').st_uid, attempt(os.setuid, 0), at
     );
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_node_connects_again_from_the_port_that_it_had_before_a_power_loss() {
     let code = "if me == 'a':
@@ -108,10 +106,11 @@ time.sleep(0.1)
 line = socket.create_connection(('a', 7000), source_address=('', 40000))
 print('connected')
 time.sleep(99)";
-    let Some(told) = pair(code, "[[step]]\nat = '2s'\nrestart = 'b'") else { return };
+    let told = pair(code, "[[step]]\nat = '2s'\nrestart = 'b'");
     assert_eq!(told.matches("connected").count(), 2, "{told}");
 }
 
+#[tier::needs(python)]
 #[test]
 fn what_a_process_wrote_before_it_exited_arrives_after_a_partition() {
     let code = "if me == 'a':
@@ -122,12 +121,11 @@ else:
   time.sleep(2)
   line.sendall(bytes(100_000))
   os._exit(0)";
-    let Some(told) = pair(code, "ends = true\n[[step]]\nat = '2s'\nisolate = 'b'\nfor = '4s'") else {
-        return;
-    };
+    let told = pair(code, "ends = true\n[[step]]\nat = '2s'\nisolate = 'b'\nfor = '4s'");
     assert!(told.contains("read 100000\n"), "{told}");
 }
 
+#[tier::needs(python)]
 #[test]
 fn lingering_and_the_user_timeout_count_while_a_link_is_cut() {
     let code = "if me == 'a':
@@ -145,12 +143,11 @@ else:
   other.send(b'x')
   try: other.recv(1)
   except OSError as error: print(error.strerror, 'at', round(time.monotonic()) - 1000)";
-    let Some(told) = pair(code, "ends = true\n[[step]]\nat = '1500ms'\nisolate = 'b'\nfor = '6s'") else {
-        return;
-    };
+    let told = pair(code, "ends = true\n[[step]]\nat = '1500ms'\nisolate = 'b'\nfor = '6s'");
     assert!(told.contains("closed at 4\nConnection timed out at 5\n"), "{told}");
 }
 
+#[tier::needs(python)]
 #[test]
 fn multicast_reaches_the_members_of_a_group_and_broadcast_everybody() {
     let code = "import socket, time
@@ -188,16 +185,13 @@ waits = {
   'relative': lambda: libc.clock_nanosleep(0, 0, struct.pack('qq', 8, 0), None),
 }
 for name in waits: threading.Thread(target=lambda name=name: [waits[name](), os.write(1, f'{me} {name} {round(time.monotonic()) - 1000}\\n'.encode())]).start()";
-    let Some(told) =
-        pair(code, "ends = true\n[[step]]\nat = '1s'\nclock_step = { target = 'a', by = '+5s' }")
-    else {
-        return;
-    };
+    let told = pair(code, "ends = true\n[[step]]\nat = '1s'\nclock_step = { target = 'a', by = '+5s' }");
     for line in ["a absolute 3", "a semaphore 3", "a timer 3", "a relative 8", "b absolute 8"] {
         assert!(told.lines().any(|told| told == line), "{line}: {told}");
     }
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_signal_at_the_moment_at_which_a_wait_ends_leaves_the_result_as_it_is() {
     let code = "import ctypes, signal
@@ -209,6 +203,7 @@ print('returns', wait(epoll, events, 1, 1000))";
     assert_told(1, code, &["returns 0"]);
 }
 
+#[tier::needs(python)]
 #[test]
 fn arguments_and_environment_follow_each_other_so_that_a_program_can_set_its_title() {
     let code = "import ctypes
@@ -219,6 +214,7 @@ print('is', open('/proc/self/cmdline').read().split(chr(0))[0])";
     assert_told(1, code, &["in order [b'-u', b'ask.py', b''] True", "is title"]);
 }
 
+#[tier::needs(python)]
 #[test]
 fn programs_for_the_same_fixed_addresses_keep_their_own_memory_through_many_turns() {
     let code = "import os, subprocess, sys

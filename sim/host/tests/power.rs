@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::calls::{PYTHON, has_python};
+use crate::calls::PYTHON;
 use crate::{drill, parse, play, told};
 
 /// The story of a program that does something, loses power, and looks what it finds.
@@ -48,7 +48,7 @@ pub(crate) fn found(told: &str) -> String {
 /// After a power loss, a program `looks` at something and finds one of these, and each of them with some seed.
 fn finds(first: &str, looks: &str, expected: &[&str]) {
     let mut all = BTreeSet::new();
-    for seed in 0..if has_python() { 100 } else { return } {
+    for seed in 0..100 {
         all.insert(found(&power_loss(seed, first, &format!("print('found', {looks})"))));
         if seed >= 6 && all.len() >= expected.len() {
             break;
@@ -57,8 +57,8 @@ fn finds(first: &str, looks: &str, expected: &[&str]) {
     assert!(all.iter().eq(expected), "{first}: {all:?}");
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_power_loss_takes_back_names_whose_folder_was_not_synced() {
     let finds = |first: &str, expected: &[&str]| finds(first, "read('file'), read('new')", expected);
     // The order of names is kept: `new` is there before `file` is another one.
@@ -74,22 +74,24 @@ fn a_power_loss_takes_back_names_whose_folder_was_not_synced() {
         &[" -", &format!("{} -", "\\u{0}".repeat(8)), "old -", "unsynced -"],
     );
     let undone = "the power loss undid, as their directory was not synced: removed file";
-    let seeds = if has_python() { 4 } else { 0 };
+    let seeds = 4;
     let told = (0..seeds).map(|seed| power_loss(seed, "os.unlink('file')", "print('found', read('file'))"));
     assert!(told.into_iter().all(|told| told.contains(undone) == (found(&told) == "old")));
 }
 
+#[tier::needs(python)]
 #[test]
 fn what_was_written_long_ago_is_durable_without_a_sync() {
     let first = "os.mkdir('data'); open('data/new', 'w').write('new')";
     let then = "print('found', read('data/new'))";
-    let seeds = if has_python() { 4 } else { 0 };
+    let seeds = 4;
     for seed in 0..seeds {
         assert_eq!(found(&power_loss_at(41, seed, first, then)), "new", "{seed}");
     }
-    assert!((0..seeds).any(|seed| found(&power_loss(seed, first, then)) != "new") || seeds == 0);
+    assert!((0..seeds).any(|seed| found(&power_loss(seed, first, then)) != "new"));
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_power_loss_takes_back_what_was_written_and_not_synced() {
     let opened = |how: &str, then: &str| format!("log = os.open('file', os.{how}); {then}");
@@ -107,8 +109,8 @@ fn a_power_loss_takes_back_what_was_written_and_not_synced() {
     finds(&opened("O_WRONLY", both), "read('file')", &["gly", "oly"]);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_sync_makes_durable_what_was_there_when_it_began() {
     let meanwhile = |action: &str, sync: &str| {
         format!(
@@ -134,12 +136,9 @@ fn a_sync_makes_durable_what_was_there_when_it_began() {
     finds(&meanwhile("os.mkdir('made')", "sync()"), "os.path.exists('made')", &["False", "True"]);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_power_loss_takes_back_what_was_mapped_and_not_synced() {
-    if !has_python() {
-        return;
-    }
     let code = "import mmap, os, time
 names = ['mapped', 'msynced', 'osync']
 if os.path.exists('osync'):
@@ -167,8 +166,8 @@ time.sleep(100)";
     assert_eq!(found, ["found a b b", "found b b b"]);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_sync_of_memory_reaches_the_file_that_is_there_now_and_no_more_of_it() {
     let begin = "import mmap
   def make(name, pages):
@@ -202,6 +201,7 @@ fn a_sync_of_memory_reaches_the_file_that_is_there_now_and_no_more_of_it() {
     run(replaced, &["- b", "a b"]);
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_database_that_removes_its_journal_to_commit_survives_a_power_loss() {
     // Without `extra`, it does not sync the folder then, and says so: the last commit may be lost.
@@ -220,7 +220,7 @@ fn a_database_that_removes_its_journal_to_commit_survives_a_power_loss() {
   data = sqlite3.connect('data')
   rows = data.execute('select count(*) from two').fetchone()[0]
   print('found', data.execute('pragma integrity_check').fetchone()[0], rows > int('0' + read('file')))";
-        for seed in 0..if has_python() { 6 } else { 0 } {
+        for seed in 0..6 {
             assert_eq!(found(&power_loss(seed, &first, then)), "ok True", "{mode}, seed {seed}");
         }
     }

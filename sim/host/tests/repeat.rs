@@ -12,9 +12,9 @@ const SEEDS: &str = "FIREDRILL_TEST_SEEDS";
 /// Tells a process to play them and print the digests.
 const PRINTS: &str = "FIREDRILL_TEST_PRINTS";
 
+#[tier::ci]
 #[test]
 #[expect(clippy::print_stdout, reason = "the other process reads it")]
-#[ignore = "runs in .ci/run"]
 fn every_example_gives_the_same_digests_in_two_processes() {
     let seeds = std::env::var(SEEDS).map_or(5, |seeds| seeds.parse().expect("a number of seeds"));
     if std::env::var_os(PRINTS).is_some() {

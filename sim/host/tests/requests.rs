@@ -2,8 +2,8 @@
 
 use firedrill::drill::Outcome;
 
-use crate::calls::{PYTHON, has_python};
-use crate::{drill, play, server, told};
+use crate::calls::PYTHON;
+use crate::{drill, play, told};
 
 /// A server that answers every line by a function of Python, with more behind its `[config]`.
 fn answers(answer: &str, speaks: &str) -> Outcome {
@@ -27,11 +27,9 @@ while True:
     )
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_request_that_is_never_carried_out_is_shown_with_its_answer() {
-    if !has_python() {
-        return;
-    }
     let speaks = "write = \"TCP put {key} {length} {value}\"\nread = \"TCP get {key}\"\n";
     let outcome = answers("'END' if line.startswith('get') else 'ERROR'", speaks);
     let fact = outcome.violation.expect("no write is done").fact;
@@ -43,11 +41,9 @@ fn a_request_that_is_never_carried_out_is_shown_with_its_answer() {
     assert_eq!(answer, hint);
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_server_that_waits_for_more_than_a_request_has_says_nothing() {
-    if !has_python() {
-        return;
-    }
     let speaks = "write = \"TCP put {key} {value}\"\nread = \"TCP get {key}\"\n";
     let outcome = answers("'END' if line.startswith('get') else client.recv(99).decode()", speaks);
     let fact = outcome.violation.expect("no write is done").fact;
@@ -55,11 +51,9 @@ fn a_server_that_waits_for_more_than_a_request_has_says_nothing() {
     assert!(fact.contains("; a was asked \"TCP ") && fact.contains(", and it says nothing;"), "{fact}");
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_story_begins_with_the_boot_and_shows_each_time_once() {
-    if !has_python() {
-        return;
-    }
     let speaks = "write = \"TCP put {key} {value}\"\nread = \"TCP get {key}\"\n\
                   [oracles.off]\nlinearizable = \"it stores nothing\"\n\
                   [[expect]]\nby = \"5s\"\nevent = { log = \"00:00:00,123 INFO\" }\n";
@@ -70,38 +64,35 @@ fn a_story_begins_with_the_boot_and_shows_each_time_once() {
     assert_eq!(outcome.failure(), None, "a pattern still finds the time: {}", told(&outcome));
 }
 
+#[tier::needs(memcached)]
 #[test]
 fn clients_write_to_memcached_and_read_it() {
-    let Some(server) = server("FIREDRILL_TEST_MEMCACHED") else { return };
     let speaks =
         "write = \"TCP :11211 set {key} 0 0 {length}\\r\\n{value}\"\nread = \"TCP :11211 get {key}\"\n";
-    let served = play(&drill(1, &format!("{server} -l 0.0.0.0"), speaks), 1);
+    let served = play(&drill(1, "memcached -l 0.0.0.0", speaks), 1);
     assert_eq!(served.failure(), None, "{}", told(&served));
     let answered = served.history.iter().filter(|call| call.answer.is_some() && !call.was_refused()).count();
     assert!(answered > served.history.len() / 2, "{answered} of {}", served.history.len());
     let power_loss = "[[step]]\nat = \"4s\"\nkill = \"a\"\n[[step]]\nat = \"5s\"\nrestart = \"a\"\n";
-    let lost = play(&drill(1, &format!("{server} -l 0.0.0.0"), &format!("{speaks}{power_loss}")), 1);
+    let lost = play(&drill(1, "memcached -l 0.0.0.0", &format!("{speaks}{power_loss}")), 1);
     assert_eq!(lost.violation.map(|broken| broken.oracle), Some("linearizable"), "it has no disk");
 }
 
+#[tier::needs(python)]
 #[test]
 fn headers_are_sent_in_place_of_the_usual_ones() {
-    if !has_python() {
-        return;
-    }
     let answer = "'HTTP/1.0 %d -\\r\\n' % (200 if 'X-Key: 7' in line and line.lower().count('host: ') == 1 and 'host: shop' in line else 401)";
     assert_eq!(answers(answer, "ready = 'GET /'\nheaders = { X-Key = '7', host = 'shop' }").failure(), None);
     assert!(answers(answer, "ready = 'GET /'").failure().is_some());
 }
 
+#[tier::needs(etcd)]
 #[test]
 fn clients_speak_the_v3_api_of_etcd() {
-    let Some(etcd) = server("FIREDRILL_TEST_ETCD") else { return };
     let page = include_str!("../../../docs/reference/stacks.md");
     let speaks = page[page.find("write = 'POST :2379/v3").unwrap()..].split("```").next().unwrap();
-    let program =
-        format!("{etcd} --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://a:2379");
-    let outcome = play(&drill(1, &program, speaks), 1);
+    let program = "etcd --listen-client-urls http://0.0.0.0:2379 --advertise-client-urls http://a:2379";
+    let outcome = play(&drill(1, program, speaks), 1);
     assert_eq!(outcome.violation, None);
     assert!(
         outcome

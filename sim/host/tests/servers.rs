@@ -8,11 +8,8 @@ use firedrill::drill::{Options, run_drill, run_drill_twice};
 use firedrill::scenario::DrillSpec;
 use firedrill_host::Programs;
 
-use crate::{parse, server, told};
+use crate::{parse, told};
 
-/// Says which servers `.ci/servers` has installed.
-const IN_CI: &str = "FIREDRILL_TEST_REDIS";
-const AT_NIGHT: &str = "FIREDRILL_TEST_ALL_SERVERS";
 /// Tells a process to play so many seeds, and to print their digests and its memory.
 const PLAYS: &str = "FIREDRILL_TEST_PLAYS";
 
@@ -22,18 +19,7 @@ fn example(name: &str) -> DrillSpec {
         .unwrap_or_else(|problems| panic!("{problems}"))
 }
 
-fn is_installed(variable: &str) -> bool {
-    if variable == AT_NIGHT && std::env::var_os(AT_NIGHT).is_none() {
-        crate::skipped("`.ci/nightly servers` runs it");
-        return false;
-    }
-    server(variable).is_some()
-}
-
-fn does_its_job(name: &str, variable: &str) {
-    if !is_installed(variable) {
-        return;
-    }
+fn does_its_job(name: &str) {
     let scenario = example(name);
     let outcome = run_drill_twice(&Programs, &scenario, Options::TOLD).expect("it is configured");
     let outcome = outcome.unwrap_or_else(|parting| panic!("{parting}"));
@@ -43,39 +29,41 @@ fn does_its_job(name: &str, variable: &str) {
     assert!(!said.contains("firedrill: ") && !said.contains("kernel: "), "{story}");
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn postgresql_with_a_replica() {
-    does_its_job("postgresql", IN_CI);
+    does_its_job("postgresql");
 }
 
+#[tier::nightly]
 #[test]
 fn nginx_with_workers() {
-    does_its_job("nginx", AT_NIGHT);
+    does_its_job("nginx");
 }
 
+#[tier::nightly]
 #[test]
 fn gunicorn() {
-    does_its_job("gunicorn", AT_NIGHT);
+    does_its_job("gunicorn");
 }
 
+#[tier::nightly]
 #[test]
 fn zookeeper_by_its_script() {
-    does_its_job("zookeeper", AT_NIGHT);
+    does_its_job("zookeeper");
 }
 
+#[tier::nightly]
 #[test]
 fn mosquitto_with_a_bridge() {
-    does_its_job("mosquitto", AT_NIGHT);
+    does_its_job("mosquitto");
 }
 
+#[tier::nightly]
 #[test]
 #[expect(clippy::print_stdout, reason = "the other process reads it")]
 fn three_hundred_seeds_of_nginx_repeat_in_two_processes_with_flat_memory() {
     const SEEDS: usize = 300;
-    if !is_installed(AT_NIGHT) {
-        return;
-    }
     if std::env::var_os(PLAYS).is_some() {
         let scenario = example("nginx");
         for seed in 0..SEEDS as u64 {

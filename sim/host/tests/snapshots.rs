@@ -46,8 +46,8 @@ fn assert_alike(at: Duration, runs: &[(DrillSpec, Options)]) -> Vec<u64> {
     digests
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn eight_seeds_share_a_boot_and_differ_from_then_on() {
     let random = Programs.random(Some(&store("")));
     let runs: Vec<_> = (8..12).map(|seed| (random(seed), Options::default())).collect();
@@ -58,8 +58,8 @@ fn eight_seeds_share_a_boot_and_differ_from_then_on() {
     assert!(digests[0] != digests[1] && digests[1] != digests[2], "{digests:?}");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn futures_go_on_from_their_moment() {
     let drill = store(
         "shared_boot = '1s'\n[[step]]\nat = '1500ms'\npause = 'b'\nfor = '2s'\n[[step]]\nat = '3s'\nrestart = 'a'",
@@ -80,8 +80,8 @@ fn futures_go_on_from_their_moment() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_snapshot_serves_drills_whose_later_steps_differ_and_no_others() {
     let with =
         |later: &str| store(&format!("[[step]]\nat = '500ms'\nshort_reads = 'any'\nfor = '2s'\n{later}"));
@@ -109,8 +109,8 @@ fn only_the_last_two_seeds_of_eight_have_timed_faults_during_a_long_boot() {
     assert!(early.len() > 1 && early.iter().all(|seed| seed % 8 >= 6), "{early:?}");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_thousand_seeds_share_the_setup_of_a_stack() {
     let stack = crate::parse(
         "name = 'stack'\nabout = '-'\ntime_limit = '3s'

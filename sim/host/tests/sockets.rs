@@ -2,14 +2,11 @@
 
 use std::process::Command;
 
-use crate::calls::{PYTHON, has_python};
+use crate::calls::PYTHON;
 use crate::{drill, play, told};
 
 /// What a Python program prints is the same on this machine itself and in a simulation.
 fn assert_as_on_linux(code: &str) {
-    if !has_python() {
-        return;
-    }
     let code = format!("{PRELUDE}{code}\ntell('the end')");
     let real = Command::new(PYTHON).args(["-c", &code]).output().expect("there is a Python");
     let real = String::from_utf8_lossy(&[real.stdout, real.stderr].concat()).into_owned();
@@ -37,6 +34,7 @@ def stream():
 PEEK, ALL, NOW, CUT = socket.MSG_PEEK, socket.MSG_WAITALL, socket.MSG_DONTWAIT, socket.MSG_TRUNC
 ";
 
+#[tier::needs(python)]
 #[test]
 fn a_program_reads_as_much_as_it_asks_for_and_may_look_first() {
     let code = "client, server = stream()
@@ -73,6 +71,7 @@ tell(one.recv(2), one.recv(9, PEEK), one.recv(9))";
     assert_as_on_linux(code);
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_datagram_stays_whole() {
     let code = "one, other = datagrams(), datagrams()
@@ -86,6 +85,7 @@ tell(other.send(b''), one.recvfrom(9)[0])";
     assert_as_on_linux(code);
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_closed_port_of_the_own_machine_refuses_datagrams_at_every_address() {
     let code = "own = socket.gethostbyname(socket.gethostname())
@@ -112,6 +112,7 @@ tell(attempt(one.recv, 99))";
     assert_as_on_linux(code);
 }
 
+#[tier::needs(python)]
 #[test]
 fn who_sends_datagrams_to_a_closed_port_of_another_machine_is_told() {
     let code = "import socket, time
@@ -127,18 +128,14 @@ else:
   one.bind(('', 7000))
   one.sendto(b'answer', one.recvfrom(9)[1])
   time.sleep(2)";
-    if has_python() {
-        let files = format!("ends = true\nfiles = {{ \"ask.py\" = '''{code}''' }}");
-        let told = told(&play(&drill(2, &format!("{PYTHON} -u ask.py"), &files), 1));
-        assert!(told.contains("7000 has b'answer'\n7001 Connection refused\n"), "{told}");
-    }
+    let files = format!("ends = true\nfiles = {{ \"ask.py\" = '''{code}''' }}");
+    let told = told(&play(&drill(2, &format!("{PYTHON} -u ask.py"), &files), 1));
+    assert!(told.contains("7000 has b'answer'\n7001 Connection refused\n"), "{told}");
 }
 
+#[tier::needs(python)]
 #[test]
 fn what_clients_ask_a_paused_server_waits_for_it() {
-    if !has_python() {
-        return;
-    }
     let code = "import socket, time
 server, last = socket.create_server(('', 9000)), time.monotonic()
 while True:

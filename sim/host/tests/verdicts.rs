@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use firedrill_host::Programs;
 use serde_json::Value;
 
-use crate::calls::{PYTHON, has_python};
+use crate::calls::PYTHON;
 
 /// A store with a log on one node, or a proxy to that on the others. Its argument names what it does after a restart.
 const SERVER: &str = r#"
@@ -90,11 +90,9 @@ fn ends(name: &str, nodes: usize, rest: &str, code: u8, says: &str) -> Value {
     run
 }
 
+#[tier::needs(python)]
 #[test]
 fn clients_ask_the_nodes_that_serve_them() {
-    if !has_python() {
-        return;
-    }
     let only_a = |mode| {
         let clients = "[clients]\nevery = \"20ms\"\nkeys = 8\n";
         format!(
@@ -154,11 +152,15 @@ fn a_check_that_the_file_asks_for_and_that_did_not_run_is_no_pass() {
         "never ran to its end",
     );
     ends("run-again", 1, &format!("{checker}{}", power_loss("a")), 0, "\"ends\"");
-    if has_python() {
-        ends("never-read-back", 1, &format!("{}{SPEAKS}{killed}", store("well")), 4, "read_back");
-        let one_left = format!("{}{SPEAKS}{}", store("well"), killed.replace("\"a\"", "\"b\""));
-        ends("read-back-from-the-rest", 2, &one_left, 0, "answers_clients\",\"required\":false");
-    }
+}
+
+#[tier::needs(python)]
+#[test]
+fn writes_that_nobody_read_back_are_no_pass() {
+    let killed = "[[step]]\nat = \"1s\"\nkill = \"a\"\n";
+    ends("never-read-back", 1, &format!("{}{SPEAKS}{killed}", store("well")), 4, "read_back");
+    let one_left = format!("{}{SPEAKS}{}", store("well"), killed.replace("\"a\"", "\"b\""));
+    ends("read-back-from-the-rest", 2, &one_left, 0, "answers_clients\",\"required\":false");
 }
 
 #[test]
@@ -179,12 +181,9 @@ fn random_drills_spare_a_program_that_has_to_end() {
     assert!(report["coverage"]["effective"]["kill"].as_u64() > Some(2), "{report}");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_node_that_served_has_to_serve_or_refuse_again() {
-    if !has_python() {
-        return;
-    }
     for (name, mode, refused, code) in [
         ("errs", "-ERR_broken", "", 3),
         ("refuses", "-READONLY_replica", "", 0),
@@ -197,25 +196,16 @@ fn a_node_that_served_has_to_serve_or_refuse_again() {
     }
 }
 
+#[tier::needs(python)]
 #[test]
 fn an_error_leaves_the_outcome_unknown_unless_the_file_says_refused() {
-    if has_python() {
-        ends("unsure", 1, &format!("{}{SPEAKS}", store("unsure")), 0, "linearizable");
-        ends(
-            "lies",
-            1,
-            &format!("{}{SPEAKS}refused = [\"timeout\"]\n", store("unsure")),
-            1,
-            "linearizable on",
-        );
-    }
+    ends("unsure", 1, &format!("{}{SPEAKS}", store("unsure")), 0, "linearizable");
+    ends("lies", 1, &format!("{}{SPEAKS}refused = [\"timeout\"]\n", store("unsure")), 1, "linearizable on");
 }
 
+#[tier::needs(python)]
 #[test]
 fn an_eventual_store_may_not_roll_a_key_back() {
-    if !has_python() {
-        return;
-    }
     let eventual =
         |mode, more| format!("{}{SPEAKS}{}{more}[clients]\neventual = true\n", store(mode), power_loss("a"));
     ends("keeps", 1, &eventual("well", ""), 0, "converges");
@@ -225,12 +215,9 @@ fn an_eventual_store_may_not_roll_a_key_back() {
     ends("by-its-clock", 1, &eventual("rolls-back", stepped), 0, "a clock is wrong");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn two_causes_of_one_exit_are_two_failures_and_each_keeps_its_identity() {
-    if !has_python() {
-        return;
-    }
     let file = drill("two-causes", 1, &format!("{}{SPEAKS}{}", store("crashes"), power_loss("a")));
     let found = file.with_file_name("found");
     let report = json("fuzz", &file, &format!("--seeds 0..16 --budget 12s --keep {}", found.display()));
@@ -263,7 +250,7 @@ fn two_causes_of_one_exit_are_two_failures_and_each_keeps_its_identity() {
 }
 
 #[test]
-fn a_run_that_the_machine_could_not_serve_tells_its_story_and_a_pass_names_what_was_refused() {
+fn a_run_that_the_machine_could_not_serve_tells_its_story() {
     let (code, out, err) = call(
         "run",
         &drill("unshares", 1, "program = \"/bin/sh -c 'echo hello; unshare --ipc true'\"\n"),
@@ -273,13 +260,16 @@ fn a_run_that_the_machine_could_not_serve_tells_its_story_and_a_pass_names_what_
         code == 2 && out.contains("hello") && out.contains("NO VERDICT") && err.contains("calls unshare"),
         "{out}{err}"
     );
-    if has_python() {
-        let calls = format!(
-            "program = \"{PYTHON} -S -c 'import ctypes, time; ctypes.CDLL(None).syscall(426, -1); time.sleep(99)'\"\n"
-        );
-        let (code, out, _) = call("run", &drill("refused-call", 1, &calls), "-q");
-        assert!(code == 0 && out.contains("calls io_uring_enter"), "{out}");
-    }
+}
+
+#[tier::needs(python)]
+#[test]
+fn a_pass_names_the_calls_that_were_refused() {
+    let calls = format!(
+        "program = \"{PYTHON} -S -c 'import ctypes, time; ctypes.CDLL(None).syscall(426, -1); time.sleep(99)'\"\n"
+    );
+    let (code, out, _) = call("run", &drill("refused-call", 1, &calls), "-q");
+    assert!(code == 0 && out.contains("calls io_uring_enter"), "{out}");
 }
 
 #[test]
@@ -300,12 +290,9 @@ fn what_a_program_prints_stays_text_in_every_format() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_budget_ends_a_drill_that_is_under_way() {
-    if !has_python() {
-        return;
-    }
     // Without a budget each of these commands takes days.
     let file = drill("slow", 1, &format!("{}{SPEAKS}", store("well")));
     fs::write(&file, fs::read_to_string(&file).unwrap().replacen("\"2s\"", "\"300d\"", 1)).unwrap();
@@ -317,11 +304,9 @@ fn a_budget_ends_a_drill_that_is_under_way() {
     }
 }
 
+#[tier::needs(python)]
 #[test]
 fn clients_that_could_show_nothing_say_so_and_blame_nobody() {
-    if !has_python() {
-        return;
-    }
     let without_key = SPEAKS.replace("get {key}", "get 0");
     ends("no-key", 1, &format!("{}{without_key}", store("well")), 4, "has no {key} in `read`");
     ends(
@@ -343,12 +328,9 @@ fn a_known_defect_does_not_hide_an_expectation_that_was_missed_before() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_request_that_may_be_wrong_is_shown_with_its_answer() {
-    if !has_python() {
-        return;
-    }
     let misread = format!("{}{SPEAKS}value = \"v={{value}}\"\n", store("well"));
     let other_port = format!("{}{}", store("well"), SPEAKS.replace(":9000 get", ":9001 get"));
     for (name, rest, says) in [
@@ -372,27 +354,22 @@ fn a_request_that_may_be_wrong_is_shown_with_its_answer() {
     assert!(violation.contains("linearizable") && !violation.contains("check `write`"), "{violation}");
 }
 
+#[tier::needs(python)]
 #[test]
 fn writes_after_the_faults_hide_no_rollback() {
-    if has_python() {
-        let rest = format!(
-            "{}{SPEAKS}{}[clients]\nkeys = 1\nreads = \"0%\"\n",
-            store("rolls-back"),
-            power_loss("a")
-        );
-        ends("late-rollback", 1, &rest.replace("1990ms", "1999ms"), 1, "linearizable on");
-    }
+    let rest =
+        format!("{}{SPEAKS}{}[clients]\nkeys = 1\nreads = \"0%\"\n", store("rolls-back"), power_loss("a"));
+    ends("late-rollback", 1, &rest.replace("1990ms", "1999ms"), 1, "linearizable on");
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_program_that_needs_io_uring_is_not_blamed() {
-    if has_python() {
-        let needs = format!(
-            "program = \"{PYTHON} -S -c 'import ctypes; assert ctypes.CDLL(None).syscall(425, 8, 0) >= 0'\"\n"
-        );
-        let (code, _, err) = call("run", &drill("io-uring", 1, &needs), "-q");
-        assert!(code == 2 && err.contains("io_uring_setup"), "{err}");
-    }
+    let needs = format!(
+        "program = \"{PYTHON} -S -c 'import ctypes; assert ctypes.CDLL(None).syscall(425, 8, 0) >= 0'\"\n"
+    );
+    let (code, _, err) = call("run", &drill("io-uring", 1, &needs), "-q");
+    assert!(code == 2 && err.contains("io_uring_setup"), "{err}");
 }
 
 #[test]
@@ -404,11 +381,9 @@ fn a_node_that_ignores_stop_is_named() {
     assert!(!run["basis"].to_string().contains("did not end"), "{}", run["basis"]);
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_refused_call_excuses_no_failure_of_a_program_that_went_on_without_it() {
-    if !has_python() {
-        return;
-    }
     let gives_up = |between: &str| {
         format!(
             "program = \"{PYTHON} -Sc 'import ctypes, socket; ctypes.CDLL(None).syscall(425, 8, 0); {between} raise SystemExit(1)'\"\n"

@@ -19,8 +19,8 @@ config = { program = "SERVER", write = "REDIS SET {key} {value}", read = "REDIS 
 step = [{ at = "100ms", pause = "a", for = "10ms" }, { at = "300ms", restart = "a" }]
 "#;
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn lost_writes_are_traced_to_the_restart_and_the_page_has_what_clients_were_told() {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR"));
     let [file, page] =

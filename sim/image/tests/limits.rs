@@ -116,8 +116,8 @@ fn assert_under_cap(scratch: &Scratch, source: &str, expected: &str) {
     assert!(has_passed, "{}: {}", output.status, String::from_utf8_lossy(&output.stderr));
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn full_size_images_stay_under_1_gb() {
     if let Ok(source) = std::env::var("CAPPED_IMAGE") {
         let result = firedrill_image::Cache::of_user().unwrap().open(&source, &mut |_| {});

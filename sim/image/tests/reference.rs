@@ -1,10 +1,8 @@
 //! Comparisons with tools that others wrote: GNU tar and skopeo write what we read, and `umoci unpack` says what layers mean.
 
 use std::fs::{self, File};
-use std::io::Write;
 use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{FileExt, FileTypeExt, MetadataExt};
-use std::process::Command;
 
 use firedrill_image::{Image, Kind};
 use proptest::prelude::*;
@@ -12,18 +10,6 @@ use proptest::sample::select;
 use tar::EntryType;
 
 use crate::fixture::{Scratch, Tar, paths};
-
-fn are_installed(tools: &[&str]) -> bool {
-    let missing = tools.iter().find(|tool| Command::new(tool).arg("--help").output().is_err());
-    let Some(tool) = missing else { return true };
-    assert!(std::env::var_os("FIREDRILL_TEST_SERVERS_REQUIRED").is_none(), "{tool} is required here");
-
-    // The harness hides what `eprintln!` prints in a test that passes.
-    let test = std::thread::current().name().unwrap().to_owned();
-    writeln!(std::io::stderr(), "skipped {test}: {tool} is missing; .ci/servers installs it")
-        .expect("standard error is open");
-    false
-}
 
 fn is_root(scratch: &Scratch) -> bool {
     fs::metadata(&scratch.0).unwrap().uid() == 0
@@ -85,12 +71,9 @@ fn sparse_files_and_long_names_of_gnu_tar() {
     }
 }
 
+#[tier::needs(busybox, skopeo, umoci)]
 #[test]
 fn formats_of_skopeo() {
-    if !are_installed(&["umoci", "skopeo", "busybox"]) {
-        return;
-    }
-
     let scratch = Scratch::new();
     // Without `-b1`, tar adds padding that skopeo 1.9 drops from chunked layers, which breaks their diff_id.
     scratch.shell(
@@ -170,12 +153,9 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
+#[tier::needs(umoci)]
 #[test]
 fn random_stacks_unpack_as_with_umoci() {
-    if !are_installed(&["umoci"]) {
-        return;
-    }
-
     let whiteout =
         path(&["", "a/", "a/b/", "c/"], &[".wh.a", ".wh.b", ".wh.f", ".wh.g", ".wh.l", ".wh..wh..opq"]);
     let layer = (prop::collection::vec(whiteout, 0..3), prop::collection::vec(step(), 1..10));

@@ -45,9 +45,9 @@ impl Package {
     }
 }
 
+#[tier::nightly]
 #[test]
 #[cfg(unix)]
-#[ignore = "slow"]
 fn a_finding_is_small_and_every_command_works_on_it() {
     let (package, test) = (Package::new("commands"), format!("./suite --exact {TEST}"));
     let failure = package.shell(&test, 101);
@@ -111,9 +111,9 @@ fn subject_with_two_causes() {
         .fuzz(0..if is_defective { 30 } else { 1 });
 }
 
+#[tier::ci]
 #[test]
 #[cfg(unix)]
-#[ignore = "runs in .ci/run"]
 fn one_assertion_gives_one_finding_and_one_command_and_is_announced_at_once() {
     let failure = Package::new("one-finding").shell("./suite --exact commands::subject_with_two_causes", 101);
 
@@ -149,9 +149,9 @@ fn spins() {
     .fuzz(0..20);
 }
 
+#[tier::nightly]
 #[test]
 #[cfg(unix)]
-#[ignore = "slow"]
 fn a_task_that_never_yields_fails_its_campaign() {
     let printed = Package::new("spins").shell("./suite --exact commands::spins", 101);
     assert!(printed.contains("never ended") && printed.contains("is that an infinite loop?"), "{printed}");

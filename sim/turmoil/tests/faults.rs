@@ -49,8 +49,8 @@ fn step(fault: &str) -> String {
     format!("[net]\nlatency = '1ms'\n[[step]]\nat = '50ms'\n{fault}\nfor = '2s'")
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_tcp_connection_survives_every_random_fault_of_the_network() {
     talk().fuzz(0..60);
 }
@@ -149,8 +149,8 @@ fn link_faults_work_beside_the_fail_rate_of_a_test() {
     assert!((20..undisturbed * 3 / 4).contains(&with_loss), "{with_loss} of {undisturbed}");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_campaign_finds_a_bug_beside_the_fail_rate_of_a_test() {
     fails(&["FAIL", "a long silence"], || ticker(0.05).fuzz(0..40));
 }

@@ -56,8 +56,8 @@ fn a_client_that_never_ends_fails_unless_a_host_was_left_down() {
     fails(&["INCOMPLETE", "server is down"], || waits("[[step]]\nat = '1s'\nkill = 'all'").run());
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn shrinking_a_hang_hardly_waits_for_it() {
     static SECONDS: AtomicU64 = AtomicU64::new(0);
     static RUNS: AtomicU64 = AtomicU64::new(0);
@@ -86,8 +86,8 @@ fn shrinking_a_hang_hardly_waits_for_it() {
     assert!(runs > 20 && seconds < 15 * runs, "{runs} runs waited {seconds} s");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_check_that_the_setup_returns_sees_the_end_state() {
     let boots = |steps: &str| {
         drill(|sim| {

@@ -129,12 +129,18 @@ fn wall() -> WallTime {
     WallTime::from_unix_ms(i64::try_from(since.as_millis()).unwrap())
 }
 
+/// None without a server.
+async fn server_database(name: &str) -> Option<String> {
+    std::env::var_os("FIREDRILL_TEST_POSTGRES")?;
+    Some(postgres(&name.replace('-', "_")).await)
+}
+
 /// A store in which every wallet has plenty of money; none if there is no server.
 async fn ledger(kind: Kind, name: &str) -> Option<Arc<Ledger>> {
     let ledger = match kind {
         Kind::Memory => Ledger::in_memory(),
         Kind::Sqlite => Ledger::in_file(&scratch(name).join("ledger.db")).await.unwrap(),
-        Kind::Postgres => Ledger::in_postgres(&postgres(&name.replace('-', "_")).await?).await.unwrap(),
+        Kind::Postgres => Ledger::in_postgres(&server_database(name).await?).await.unwrap(),
     };
     for writer in 0..WRITERS[1] {
         for n in 0..WALLETS {
@@ -203,7 +209,7 @@ async fn committers(kind: Kind, writers: u64) -> Option<Vec<Arc<Mutex<Committer>
             Some((0..writers).map(|_| one.clone()).collect())
         }
         Kind::Postgres => {
-            let url = postgres(&name.replace('-', "_")).await?;
+            let url = server_database(&name).await?;
             let mut made = Vec::new();
             for writer in 0..writers {
                 let mut connection = PgConnection::connect(&url).await.unwrap();

@@ -143,8 +143,8 @@ fn every_route_accepts_exactly_the_tokens_of_the_table_in_the_manual() {
     assert_eq!(with(&node, PAYMENT, "DELETE", "/counters/c").status, 403);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_file_of_payment_tokens_alone_locks_the_port_and_is_read_again() {
     let file = scratch("access-payment-tokens").join("tokens");
     std::fs::write(&file, PAYMENT).unwrap();
@@ -176,8 +176,8 @@ fn an_empty_file_of_tokens_locks_the_port() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_file_that_stays_empty_revokes_its_tokens_and_an_unreadable_one_holds_up_no_other() {
     let folder = scratch("access-revoke-tokens");
     let mut command = firedrilld("access-revoke");
@@ -200,8 +200,8 @@ fn a_file_that_stays_empty_revokes_its_tokens_and_an_unreadable_one_holds_up_no_
     assert_eq!(node.metric("firedrill_token_files_invalid"), 1);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn an_idle_connection_outlasts_one_that_never_sent_a_request() {
     let node = Daemon::start("access-idle", "a", &[]);
     let mut kept = TcpStream::connect(node.admin).unwrap();
@@ -337,8 +337,8 @@ fn a_name_that_is_not_the_servers_is_refused_on_loopback_too() {
     assert_eq!(raw(node.admin, absolute), 403);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn files_of_tokens_are_read_again_and_one_that_is_lost_opens_nothing() {
     let dir = scratch("access-files-tokens");
     let file = dir.join("write");
@@ -413,8 +413,8 @@ fn flood(addr: SocketAddr, connections: usize) -> Vec<TcpStream> {
     requests.take_while(|_| begin.elapsed() < support::PATIENCE).map(open).collect()
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn thousands_of_unfinished_requests_silence_neither_health_nor_gossip() {
     // As many files as a service has by default. The test itself needs more.
     const FILES: u64 = 1024;
@@ -454,8 +454,8 @@ fn thousands_of_unfinished_requests_silence_neither_health_nor_gossip() {
     drop(held);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn whoever_does_not_finish_is_hung_up_on() {
     let mut command = firedrilld("access-slow");
     command.envs(cluster_env("a", &[])).env("FIREDRILL_SERVER__IDLE_TIMEOUT_MS", "10000");

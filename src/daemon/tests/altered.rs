@@ -16,7 +16,7 @@ use firedrill_runtime::Store as _;
 use sqlx::{AssertSqlSafe, Connection as _};
 
 use crate::ledger::{ask, pay, wall};
-use crate::support::{Daemon, cluster_env, firedrilld, postgres, run, scratch};
+use crate::support::{Backend, Daemon, cluster_env, firedrilld, postgres, run, scratch};
 use crate::years::a_year;
 
 /// The tables of a ledger, and the columns that identify a row.
@@ -98,18 +98,22 @@ pub(crate) async fn transfer(ledger: &Ledger, key: &str, from: &str, to: &str, m
     ask(ledger, &Request::Transfer(pay(key, from, to, minor))).await
 }
 
-/// A ledger with some of everything, and its back door, on each store.
-pub(crate) async fn each(name: &str) -> Vec<(Ledger, Backdoor)> {
-    let file = scratch(name).join("ledger.db");
-    let ledger = Ledger::in_file(&file).await.unwrap();
+/// A ledger with some of everything, and its back door.
+pub(crate) async fn filled_ledger(backend: Backend, name: &str) -> (Ledger, Backdoor) {
+    let (ledger, backdoor) = match backend {
+        Backend::Sqlite => {
+            let file = scratch(name).join("ledger.db");
+            (Ledger::in_file(&file).await.unwrap(), Backdoor::sqlite(&file).await.unwrap())
+        }
+        Backend::Postgres => {
+            let url = postgres(&name.replace('-', "_")).await;
+            let ledger = Ledger::in_postgres(&url).await.unwrap();
+            (ledger, Backdoor::Postgres(sqlx::PgConnection::connect(&url).await.unwrap()))
+        }
+    };
+
     fill(&ledger).await;
-    let mut all = vec![(ledger, Backdoor::sqlite(&file).await.unwrap())];
-    if let Some(url) = postgres(&name.replace('-', "_")).await {
-        let ledger = Ledger::in_postgres(&url).await.unwrap();
-        fill(&ledger).await;
-        all.push((ledger, Backdoor::Postgres(sqlx::PgConnection::connect(&url).await.unwrap())));
-    }
-    all
+    (ledger, backdoor)
 }
 
 /// Two sessions, of which one is settled; transfers, one of them refused; and a movement that was.
@@ -155,141 +159,137 @@ pub(crate) async fn inspect(ledger: &Ledger) -> Vec<String> {
     }
 }
 
+#[tier::each_store]
 #[tokio::test]
-async fn a_balance_that_was_altered_cannot_be_spent_and_is_restored_from_its_statement() {
-    for (ledger, mut backdoor) in each("altered-balance").await {
-        assert_eq!(inspect(&ledger).await, Vec::<String>::new());
-        let before = ask(&ledger, &Request::Balances(Accounts::After(None))).await;
-        let altering = "UPDATE accounts SET minor = minor + 1000000 WHERE account = 'wallet:ann'";
-        assert_eq!(backdoor.write(altering).await, 1);
+async fn a_balance_that_was_altered_cannot_be_spent_and_is_restored_from_its_statement(backend: Backend) {
+    let (ledger, mut backdoor) = filled_ledger(backend, "altered-balance").await;
+    assert_eq!(inspect(&ledger).await, Vec::<String>::new());
+    let before = ask(&ledger, &Request::Balances(Accounts::After(None))).await;
+    let altering = "UPDATE accounts SET minor = minor + 1000000 WHERE account = 'wallet:ann'";
+    assert_eq!(backdoor.write(altering).await, 1);
 
-        let altered = Answer::Altered(account("wallet:ann"));
-        assert_eq!(transfer(&ledger, "4", "wallet:ann", "wallet:cy", 5_000).await, altered);
-        let named = Request::Balances(Accounts::Named(vec![account("wallet:ann")]));
-        assert_eq!(ask(&ledger, &named).await, altered);
-        let Answer::Balances(page) = ask(&ledger, &Request::Balances(Accounts::After(None))).await else {
-            panic!("it hides the others");
-        };
-        assert!(page[&account("wallet:ann")].is_empty() && !page[&account("wallet:bob")].is_empty());
-        let posted = transfer(&ledger, "5", "external:bank", "wallet:bob", 1).await;
-        assert_eq!(posted, Answer::Post(Post::Posted), "others go on");
-        assert_eq!(transfer(&ledger, "6", "wallet:bob", "external:bank", 1).await, posted);
-        let found = inspect(&ledger).await;
-        assert_eq!(found, ["the row of accounts with account wallet:ann, currency EUR"]);
+    let altered = Answer::Altered(account("wallet:ann"));
+    assert_eq!(transfer(&ledger, "4", "wallet:ann", "wallet:cy", 5_000).await, altered);
+    let named = Request::Balances(Accounts::Named(vec![account("wallet:ann")]));
+    assert_eq!(ask(&ledger, &named).await, altered);
+    let Answer::Balances(page) = ask(&ledger, &Request::Balances(Accounts::After(None))).await else {
+        panic!("it hides the others");
+    };
+    assert!(page[&account("wallet:ann")].is_empty() && !page[&account("wallet:bob")].is_empty());
+    let posted = transfer(&ledger, "5", "external:bank", "wallet:bob", 1).await;
+    assert_eq!(posted, Answer::Post(Post::Posted), "others go on");
+    assert_eq!(transfer(&ledger, "6", "wallet:bob", "external:bank", 1).await, posted);
+    let found = inspect(&ledger).await;
+    assert_eq!(found, ["the row of accounts with account wallet:ann, currency EUR"]);
 
-        let restored = ask(&ledger, &Request::Reconcile).await;
-        assert!(matches!(restored, Answer::Reconciled { adjusted: 1, .. }), "{restored:?}");
-        assert_eq!(ask(&ledger, &Request::Balances(Accounts::After(None))).await, before);
-        assert_eq!(inspect(&ledger).await, Vec::<String>::new());
-        let refused = transfer(&ledger, "4", "wallet:ann", "wallet:cy", 5_000).await;
-        assert_eq!(refused, Answer::Post(Post::Refused), "it never had as much");
-    }
+    let restored = ask(&ledger, &Request::Reconcile).await;
+    assert!(matches!(restored, Answer::Reconciled { adjusted: 1, .. }), "{restored:?}");
+    assert_eq!(ask(&ledger, &Request::Balances(Accounts::After(None))).await, before);
+    assert_eq!(inspect(&ledger).await, Vec::<String>::new());
+    let refused = transfer(&ledger, "4", "wallet:ann", "wallet:cy", 5_000).await;
+    assert_eq!(refused, Answer::Post(Post::Refused), "it never had as much");
 }
 
+#[tier::each_store]
 #[tokio::test]
-async fn rows_that_are_missing_or_come_from_a_backup_are_found() {
+async fn rows_that_are_missing_or_come_from_a_backup_are_found(backend: Backend) {
     const LAST: &str = "number = (SELECT lines FROM accounts WHERE account = 'wallet:bob')";
-    for (ledger, mut backdoor) in each("altered-rows").await {
-        for statement in [
-            "DELETE FROM accounts WHERE account = 'wallet:bob'",
-            "DELETE FROM lines WHERE account = 'wallet:bob' AND number = 1",
-            &format!("DELETE FROM lines WHERE account = 'wallet:bob' AND {LAST}"),
-            "DELETE FROM postings WHERE id = 'tx_1'",
-            "DELETE FROM postings WHERE id LIKE 'net%'",
-            "DELETE FROM movements WHERE scope = 's1' AND seq = 2",
-            "DELETE FROM sessions WHERE scope = 's2'",
-        ] {
-            assert_eq!(inspect(&ledger).await, Vec::<String>::new());
-            assert!(backdoor.write(statement).await > 0, "{statement}");
-            assert!(!inspect(&ledger).await.is_empty(), "{statement}");
-            // Nothing brings them back: the next one gets a new ledger.
-            for (table, ..) in TABLES {
-                backdoor.write(&format!("DELETE FROM {table}")).await;
-            }
-            fill(&ledger).await;
+    let (ledger, mut backdoor) = filled_ledger(backend, "altered-rows").await;
+    for statement in [
+        "DELETE FROM accounts WHERE account = 'wallet:bob'",
+        "DELETE FROM lines WHERE account = 'wallet:bob' AND number = 1",
+        &format!("DELETE FROM lines WHERE account = 'wallet:bob' AND {LAST}"),
+        "DELETE FROM postings WHERE id = 'tx_1'",
+        "DELETE FROM postings WHERE id LIKE 'net%'",
+        "DELETE FROM movements WHERE scope = 's1' AND seq = 2",
+        "DELETE FROM sessions WHERE scope = 's2'",
+    ] {
+        assert_eq!(inspect(&ledger).await, Vec::<String>::new());
+        assert!(backdoor.write(statement).await > 0, "{statement}");
+        assert!(!inspect(&ledger).await.is_empty(), "{statement}");
+        // Nothing brings them back: the next one gets a new ledger.
+        for (table, ..) in TABLES {
+            backdoor.write(&format!("DELETE FROM {table}")).await;
         }
-        for statement in ["DELETE FROM positions WHERE session LIKE 'sess:s2:%'", "DELETE FROM results"] {
-            assert!(backdoor.write(statement).await > 0, "{statement}");
-            assert!(!inspect(&ledger).await.is_empty(), "{statement}");
-        }
-        // An account as it was before a payment.
-        let column = |name| format!("SELECT CAST({name} AS TEXT) FROM accounts WHERE account = 'wallet:ann'");
-        let mut old = Vec::new();
-        for name in ["minor", "reserved", "lines", "line_ms", "seal"] {
-            old.push(format!("{name} = {}", backdoor.read(&column(name)).await.unwrap()[0]));
-        }
-        transfer(&ledger, "9", "wallet:ann", "external:bank", 1).await;
-        let restoring = format!("UPDATE accounts SET {} WHERE account = 'wallet:ann'", old.join(", "));
-        assert_eq!(backdoor.write(&restoring).await, 1);
-        let spent_again = transfer(&ledger, "10", "wallet:ann", "external:bank", 1).await;
-        assert_eq!(spent_again, Answer::Altered(account("wallet:ann")), "{restoring}");
-        let last = "DELETE FROM lines WHERE account = 'wallet:ann' AND posting = 'tx_9'";
-        assert_eq!(backdoor.write(last).await, 1);
-        let found = inspect(&ledger).await;
-        assert!(found.contains(&"the lines of posting tx_9".to_owned()), "{found:?}");
+        fill(&ledger).await;
     }
+    for statement in ["DELETE FROM positions WHERE session LIKE 'sess:s2:%'", "DELETE FROM results"] {
+        assert!(backdoor.write(statement).await > 0, "{statement}");
+        assert!(!inspect(&ledger).await.is_empty(), "{statement}");
+    }
+    // An account as it was before a payment.
+    let column = |name| format!("SELECT CAST({name} AS TEXT) FROM accounts WHERE account = 'wallet:ann'");
+    let mut old = Vec::new();
+    for name in ["minor", "reserved", "lines", "line_ms", "seal"] {
+        old.push(format!("{name} = {}", backdoor.read(&column(name)).await.unwrap()[0]));
+    }
+    transfer(&ledger, "9", "wallet:ann", "external:bank", 1).await;
+    let restoring = format!("UPDATE accounts SET {} WHERE account = 'wallet:ann'", old.join(", "));
+    assert_eq!(backdoor.write(&restoring).await, 1);
+    let spent_again = transfer(&ledger, "10", "wallet:ann", "external:bank", 1).await;
+    assert_eq!(spent_again, Answer::Altered(account("wallet:ann")), "{restoring}");
+    let last = "DELETE FROM lines WHERE account = 'wallet:ann' AND posting = 'tx_9'";
+    assert_eq!(backdoor.write(last).await, 1);
+    let found = inspect(&ledger).await;
+    assert!(found.contains(&"the lines of posting tx_9".to_owned()), "{found:?}");
 }
 
+#[tier::each_store]
 #[tokio::test]
-async fn a_payment_whose_posting_was_removed_is_not_made_again() {
-    for (ledger, mut backdoor) in each("altered-posting").await {
-        assert_eq!(backdoor.write("DELETE FROM postings WHERE id = 'tx_1'").await, 1);
-        let again = Request::Transfer(pay("1", "external:bank", "wallet:ann", 100));
-        let why = ledger.handle(wall(), &again).await.unwrap_err().to_string();
-        assert!(why.contains("posting tx_1 is missing, but not its lines"), "{why}");
+async fn a_payment_whose_posting_was_removed_is_not_made_again(backend: Backend) {
+    let (ledger, mut backdoor) = filled_ledger(backend, "altered-posting").await;
+    assert_eq!(backdoor.write("DELETE FROM postings WHERE id = 'tx_1'").await, 1);
+    let again = Request::Transfer(pay("1", "external:bank", "wallet:ann", 100));
+    let why = ledger.handle(wall(), &again).await.unwrap_err().to_string();
+    assert!(why.contains("posting tx_1 is missing, but not its lines"), "{why}");
 
-        // The operator has to know which row to copy from a backup.
-        let found = inspect(&ledger).await;
-        assert!(found.iter().any(|row| row.ends_with("or its posting tx_1")), "{found:?}");
-    }
+    // The operator has to know which row to copy from a backup.
+    let found = inspect(&ledger).await;
+    assert!(found.iter().any(|row| row.ends_with("or its posting tx_1")), "{found:?}");
 }
 
+#[tier::each_store]
 #[tokio::test]
-async fn an_account_that_was_made_up_has_nothing_whatever_is_done_to_restore_it() {
-    for (ledger, mut backdoor) in each("altered-account").await {
-        let made_up = "INSERT INTO accounts (account, currency, minor, reserved, lines, line_ms, seal) \
+async fn an_account_that_was_made_up_has_nothing_whatever_is_done_to_restore_it(backend: Backend) {
+    let (ledger, mut backdoor) = filled_ledger(backend, "altered-account").await;
+    let made_up = "INSERT INTO accounts (account, currency, minor, reserved, lines, line_ms, seal) \
                        VALUES ('wallet:eve', 'EUR', 1000000, 0, 0, 0, 1)";
-        assert_eq!(backdoor.write(made_up).await, 1);
-        let spend = || transfer(&ledger, "eve", "wallet:eve", "external:bank", 5);
-        assert_eq!(spend().await, Answer::Altered(account("wallet:eve")));
-        ask(&ledger, &Request::Reconcile).await;
-        assert_eq!(spend().await, Answer::Post(Post::Refused));
-    }
+    assert_eq!(backdoor.write(made_up).await, 1);
+    let spend = || transfer(&ledger, "eve", "wallet:eve", "external:bank", 5);
+    assert_eq!(spend().await, Answer::Altered(account("wallet:eve")));
+    ask(&ledger, &Request::Reconcile).await;
+    assert_eq!(spend().await, Answer::Post(Post::Refused));
 }
 
+#[tier::each_store]
 #[tokio::test]
-async fn an_altered_line_concerns_its_account_alone_and_nothing_is_made_of_it() {
-    for (ledger, mut backdoor) in each("altered-line").await {
-        for wallet in ["wallet:dan", "wallet:eve"] {
-            let funded = transfer(&ledger, &format!("fund {wallet}"), "external:bank", wallet, 100).await;
-            assert_eq!(funded, Answer::Post(Post::Posted));
-        }
-        let altered = "UPDATE lines SET balance = balance + 1 WHERE account = 'wallet:dan'";
-        assert_eq!(backdoor.write(altered).await, 1);
-        let (dan, all) = (Accounts::Named(vec![account("wallet:dan")]), Accounts::After(None));
-        let (dan, all) = (Request::Balances(dan), Request::Balances(all));
-        for _ in 0..2 {
-            assert_eq!(ask(&ledger, &dan).await, Answer::Altered(account("wallet:dan")));
-            let Answer::Balances(page) = ask(&ledger, &all).await else { panic!("no page") };
-            assert_eq!((page[&account("wallet:dan")].len(), page[&account("wallet:eve")].len()), (0, 1));
-            assert!(matches!(ask(&ledger, &Request::Reconcile).await, Answer::Reconciled { .. }));
-        }
-        let paid = transfer(&ledger, "on", "wallet:eve", "external:bank", 5).await;
-        assert_eq!(paid, Answer::Post(Post::Posted));
-        let corrected = "UPDATE lines SET balance = balance - 1 WHERE account = 'wallet:dan'";
-        assert_eq!(backdoor.write(corrected).await, 1);
-        let paid = transfer(&ledger, "dan", "wallet:dan", "external:bank", 100).await;
-        assert_eq!(paid, Answer::Post(Post::Posted), "he has what he had");
-        let last = "DELETE FROM lines WHERE account = 'wallet:eve' AND number = 2";
-        assert_eq!(backdoor.write(last).await, 1);
-        ask(&ledger, &Request::Reconcile).await;
-        let eve = Request::Balances(Accounts::Named(vec![account("wallet:eve")]));
-        assert_eq!(
-            ask(&ledger, &eve).await,
-            Answer::Altered(account("wallet:eve")),
-            "a payment is not undone"
-        );
+async fn an_altered_line_concerns_its_account_alone_and_nothing_is_made_of_it(backend: Backend) {
+    let (ledger, mut backdoor) = filled_ledger(backend, "altered-line").await;
+    for wallet in ["wallet:dan", "wallet:eve"] {
+        let funded = transfer(&ledger, &format!("fund {wallet}"), "external:bank", wallet, 100).await;
+        assert_eq!(funded, Answer::Post(Post::Posted));
     }
+    let altered = "UPDATE lines SET balance = balance + 1 WHERE account = 'wallet:dan'";
+    assert_eq!(backdoor.write(altered).await, 1);
+    let (dan, all) = (Accounts::Named(vec![account("wallet:dan")]), Accounts::After(None));
+    let (dan, all) = (Request::Balances(dan), Request::Balances(all));
+    for _ in 0..2 {
+        assert_eq!(ask(&ledger, &dan).await, Answer::Altered(account("wallet:dan")));
+        let Answer::Balances(page) = ask(&ledger, &all).await else { panic!("no page") };
+        assert_eq!((page[&account("wallet:dan")].len(), page[&account("wallet:eve")].len()), (0, 1));
+        assert!(matches!(ask(&ledger, &Request::Reconcile).await, Answer::Reconciled { .. }));
+    }
+    let paid = transfer(&ledger, "on", "wallet:eve", "external:bank", 5).await;
+    assert_eq!(paid, Answer::Post(Post::Posted));
+    let corrected = "UPDATE lines SET balance = balance - 1 WHERE account = 'wallet:dan'";
+    assert_eq!(backdoor.write(corrected).await, 1);
+    let paid = transfer(&ledger, "dan", "wallet:dan", "external:bank", 100).await;
+    assert_eq!(paid, Answer::Post(Post::Posted), "he has what he had");
+    let last = "DELETE FROM lines WHERE account = 'wallet:eve' AND number = 2";
+    assert_eq!(backdoor.write(last).await, 1);
+    ask(&ledger, &Request::Reconcile).await;
+    let eve = Request::Balances(Accounts::Named(vec![account("wallet:eve")]));
+    assert_eq!(ask(&ledger, &eve).await, Answer::Altered(account("wallet:eve")), "a payment is not undone");
 }
 
 /// Everything in these tables, as text.
@@ -318,43 +318,43 @@ fn flipped(value: &str, rng: &mut Rng) -> Option<String> {
     Some(format!("'{}'", text.replace('\'', "''")))
 }
 
+#[tier::each_store]
+#[tier::ci]
 #[tokio::test]
-#[ignore = "runs in .ci/run"]
-async fn no_flipped_bit_in_a_table_is_overlooked() {
-    for (ledger, mut backdoor) in each("altered-tables").await {
-        let mut rng = Seed::from_u64(1).rng();
-        let before = content(&mut backdoor).await.unwrap();
-        let mut noticed = 0;
-        while noticed < flips() {
-            let mut pick = |list: usize| usize::try_from(rng.between(0, list as u64 - 1)).unwrap();
-            let (table, keys) = TABLES[pick(TABLES.len())];
-            let columns = backdoor.columns(table).await.unwrap();
-            let column = &columns[pick(columns.len())];
-            let quote = backdoor.quoted();
-            let conditions = keys.iter().map(|key| format!("'{key} = ' || {quote}({key})"));
-            let rows = format!(
-                "SELECT {} FROM {table} ORDER BY 1",
-                conditions.collect::<Vec<_>>().join(" || ' AND ' || ")
-            );
-            let rows = backdoor.read(&rows).await.unwrap();
-            let row = &rows[pick(rows.len())];
-            let value =
-                backdoor.read(&format!("SELECT {quote}({column}) FROM {table} WHERE {row}")).await.unwrap();
-            let Some(other) = flipped(&value[0], &mut rng) else { continue };
-            let altering = format!("UPDATE {table} SET {column} = {other} WHERE {row}");
-            if backdoor.write(&altering).await == 0 {
-                continue;
-            }
-            let found = inspect(&ledger).await;
-            assert!(!found.is_empty(), "nobody noticed: {altering}; it was {}", value[0]);
-            noticed += 1;
-            let altered = row.replace(&format!("{column} = {}", value[0]), &format!("{column} = {other}"));
-            let back = format!("UPDATE {table} SET {column} = {} WHERE {altered}", value[0]);
-            assert_eq!(backdoor.write(&back).await, 1, "{back}");
+async fn no_flipped_bit_in_a_table_is_overlooked(backend: Backend) {
+    let (ledger, mut backdoor) = filled_ledger(backend, "altered-tables").await;
+    let mut rng = Seed::from_u64(1).rng();
+    let before = content(&mut backdoor).await.unwrap();
+    let mut noticed = 0;
+    while noticed < flips() {
+        let mut pick = |list: usize| usize::try_from(rng.between(0, list as u64 - 1)).unwrap();
+        let (table, keys) = TABLES[pick(TABLES.len())];
+        let columns = backdoor.columns(table).await.unwrap();
+        let column = &columns[pick(columns.len())];
+        let quote = backdoor.quoted();
+        let conditions = keys.iter().map(|key| format!("'{key} = ' || {quote}({key})"));
+        let rows = format!(
+            "SELECT {} FROM {table} ORDER BY 1",
+            conditions.collect::<Vec<_>>().join(" || ' AND ' || ")
+        );
+        let rows = backdoor.read(&rows).await.unwrap();
+        let row = &rows[pick(rows.len())];
+        let value =
+            backdoor.read(&format!("SELECT {quote}({column}) FROM {table} WHERE {row}")).await.unwrap();
+        let Some(other) = flipped(&value[0], &mut rng) else { continue };
+        let altering = format!("UPDATE {table} SET {column} = {other} WHERE {row}");
+        if backdoor.write(&altering).await == 0 {
+            continue;
         }
-        assert_eq!(content(&mut backdoor).await.unwrap(), before);
-        assert_eq!(inspect(&ledger).await, Vec::<String>::new());
+        let found = inspect(&ledger).await;
+        assert!(!found.is_empty(), "nobody noticed: {altering}; it was {}", value[0]);
+        noticed += 1;
+        let altered = row.replace(&format!("{column} = {}", value[0]), &format!("{column} = {other}"));
+        let back = format!("UPDATE {table} SET {column} = {} WHERE {altered}", value[0]);
+        assert_eq!(backdoor.write(&back).await, 1, "{back}");
     }
+    assert_eq!(content(&mut backdoor).await.unwrap(), before);
+    assert_eq!(inspect(&ledger).await, Vec::<String>::new());
 }
 
 /// Whether a node refuses the file, or names what is wrong with it.
@@ -371,8 +371,8 @@ async fn is_noticed(file: &Path, rows: &Batch) -> bool {
     !found.is_empty()
 }
 
+#[tier::nightly]
 #[tokio::test]
-#[ignore = "slow"]
 async fn no_flipped_bit_in_a_file_changes_money_or_rows() {
     let dir = scratch("altered-file");
     let (file, copy) = (dir.join("sound.db"), dir.join("flipped.db"));

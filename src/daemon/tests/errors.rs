@@ -94,10 +94,11 @@ async fn a_file_that_cannot_be_the_store_is_named_with_the_reason() {
     insta::assert_snapshot!(all.replace("hunter2", "PASSWORD"));
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn a_postgresql_that_cannot_be_the_store_is_named_with_the_reason() {
     let dir = scratch("errors-postgres");
-    let Some(url) = postgres("errors").await else { return };
+    let url = postgres("errors").await;
     let mut server = sqlx::PgConnection::connect(&url).await.unwrap();
     for statement in [
         "DROP ROLE IF EXISTS errors_weak",

@@ -135,8 +135,8 @@ fn kill_9_of_the_issuer_is_followed_by_a_takeover_and_its_return_as_a_replica() 
     assert!(first["row"]["window"].as_u64() > first["window"].as_u64(), "{first}");
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn an_operator_moves_the_lease_by_stopping_the_issuer() {
     let dir = scratch("failover-operator");
     let a = start("drill-a", &dir, &[]);
@@ -174,8 +174,8 @@ fn a_node_without_issuance_says_what_to_set() {
 }
 
 /// Every window that passes without an issuer is lost here, since no row covers more than one.
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_rolling_deploy_loses_at_most_one_window_for_each_stop() {
     let dir = scratch("deploy-rows");
     let start = |node: &str, seeds: &[SocketAddr]| {
@@ -211,8 +211,8 @@ fn a_rolling_deploy_loses_at_most_one_window_for_each_stop() {
 }
 
 /// From their first restart on, silence, grace and promises last an hour: whoever waits for one of them stops this test.
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn with_fencing_a_deploy_that_waits_for_readiness_waits_for_nothing_else() {
     let dir = scratch("deploy-fenced");
     let names = ["drill-a", "drill-b", "drill-c"];
@@ -244,8 +244,8 @@ fn with_fencing_a_deploy_that_waits_for_readiness_waits_for_nothing_else() {
     }
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn health_a_metric_and_the_log_say_why_issuance_stands_still_and_what_to_do() {
     let node = start("drill-a", &scratch("standstill"), &[]);
     let standstill =

@@ -1,7 +1,4 @@
 //! The contract of the netting's store, held against every one there is.
-//!
-//! PostgreSQL is the one of `FIREDRILL_TEST_POSTGRES`, a url of a server in which databases may be made. Without it those
-//! tests say that they were skipped; with `FIREDRILL_TEST_POSTGRES_REQUIRED` set that is a failure.
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
@@ -20,7 +17,7 @@ use firedrill_core::time::WallTime;
 use firedrill_daemon::store::Ledger;
 use sqlx::{Connection as _, Executor as _, PgConnection};
 
-use crate::support::{postgres, scratch};
+use crate::support::{Backend, postgres, scratch};
 
 pub(crate) fn wall() -> WallTime {
     let since = std::time::SystemTime::UNIX_EPOCH.elapsed().unwrap();
@@ -77,8 +74,8 @@ async fn sqlite_keeps_the_contract() {
     }
 }
 
+#[tier::ci]
 #[tokio::test]
-#[ignore = "runs in .ci/run"]
 async fn sqlite_answers_as_memory_does_whatever_is_asked() {
     for seed in 0..6 {
         let file = scratch(&format!("ledger-stream-{seed}")).join("ledger.db");
@@ -86,18 +83,20 @@ async fn sqlite_answers_as_memory_does_whatever_is_asked() {
     }
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn postgres_keeps_the_contract() {
     for (n, case) in contract::cases().iter().enumerate() {
-        let Some(url) = postgres(&format!("firedrill_case_{n}")).await else { return };
+        let url = postgres(&format!("firedrill_case_{n}")).await;
         play(&Ledger::in_postgres(&url).await.unwrap(), case).await;
     }
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn postgres_answers_as_memory_does_whatever_is_asked() {
     for seed in 0..4 {
-        let Some(url) = postgres(&format!("firedrill_stream_{seed}")).await else { return };
+        let url = postgres(&format!("firedrill_stream_{seed}")).await;
         follow(&Ledger::in_postgres(&url).await.unwrap(), seed, 300).await;
     }
 }
@@ -164,12 +163,19 @@ async fn race(ledger: Ledger) {
     assert_eq!(adjusted, 0);
 }
 
+#[tier::each_store]
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn many_writers_never_promise_more_than_a_wallet_has() {
-    race(Ledger::in_memory()).await;
-    race(Ledger::in_file(&scratch("ledger-race").join("ledger.db")).await.unwrap()).await;
-    if let Some(url) = postgres("firedrill_race").await {
-        race(Ledger::in_postgres(&url).await.unwrap()).await;
+async fn many_writers_never_promise_more_than_a_wallet_has(backend: Backend) {
+    if backend == Backend::Sqlite {
+        race(Ledger::in_memory()).await;
+    }
+    race(empty_ledger(backend, "ledger_race").await).await;
+}
+
+async fn empty_ledger(backend: Backend, name: &str) -> Ledger {
+    match backend {
+        Backend::Sqlite => Ledger::in_file(&scratch(name).join("ledger.db")).await.unwrap(),
+        Backend::Postgres => Ledger::in_postgres(&postgres(name).await).await.unwrap(),
     }
 }
 
@@ -220,12 +226,10 @@ async fn first_money(ledger: Ledger) {
     }
 }
 
+#[tier::each_store]
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn a_wallet_can_pay_as_soon_as_it_has_its_first_money() {
-    first_money(Ledger::in_file(&scratch("ledger-first").join("ledger.db")).await.unwrap()).await;
-    if let Some(url) = postgres("firedrill_first").await {
-        first_money(Ledger::in_postgres(&url).await.unwrap()).await;
-    }
+async fn a_wallet_can_pay_as_soon_as_it_has_its_first_money(backend: Backend) {
+    first_money(empty_ledger(backend, "ledger_first").await).await;
 }
 
 #[tokio::test]
@@ -246,9 +250,10 @@ async fn what_was_answered_is_there_when_the_file_is_opened_again() {
     }
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn nodes_that_start_together_on_an_empty_postgres_accept_each_others_rows() {
-    let Some(url) = postgres("ledger_together").await else { return };
+    let url = postgres("ledger_together").await;
     let starting: Vec<_> = (0..4)
         .map(|_| {
             let url = url.clone();
@@ -265,6 +270,7 @@ async fn nodes_that_start_together_on_an_empty_postgres_accept_each_others_rows(
     }
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn sessions_that_were_stamped_ahead_of_the_clock_are_settled() {
     // The database asks this clock instead of its own.
@@ -272,7 +278,7 @@ async fn sessions_that_were_stamped_ahead_of_the_clock_are_settled() {
         CREATE FUNCTION public.clock_timestamp() RETURNS TIMESTAMPTZ LANGUAGE SQL AS \
         'SELECT pg_catalog.clock_timestamp() + s * INTERVAL ''1 second'' FROM public.ahead'; \
         ALTER DATABASE ledger_ahead SET search_path = public, pg_catalog";
-    let Some(url) = postgres("ledger_ahead").await else { return };
+    let url = postgres("ledger_ahead").await;
     let mut backdoor = PgConnection::connect(&url).await.unwrap();
     backdoor.execute(CLOCK).await.unwrap();
     let ledger = Ledger::in_postgres(&url).await.unwrap();
@@ -311,9 +317,10 @@ async fn a_server_that_is_not_there_is_told_without_the_password() {
     assert!(!problem.contains("hunter2"), "{problem}");
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn a_connection_to_postgres_may_be_encrypted() {
-    let Some(url) = postgres("firedrill_encrypted").await else { return };
+    let url = postgres("firedrill_encrypted").await;
     let url = format!("{url}{}sslmode=require", if url.contains('?') { '&' } else { '?' });
     let ledger = Ledger::in_postgres(&url).await.unwrap();
     let answer = ask(&ledger, &Request::Reconcile).await;

@@ -387,8 +387,8 @@ fn scenarios() -> Vec<PathBuf> {
     files
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 #[allow(clippy::print_stderr, reason = "it reports each drill")]
 fn the_binary_that_ships_passes_the_drills_of_the_cluster() {
     let wanted = std::env::var("FIREDRILL_TEST_OUTSIDE").ok();

@@ -171,23 +171,16 @@ fn two_terminals_find_each_other_and_count() {
     });
 }
 
+#[tier::needs(openssl)]
 #[test]
 fn a_port_is_locked() {
-    if std::process::Command::new("openssl").arg("version").output().is_err() {
-        assert!(std::env::var_os("FIREDRILL_TEST_SERVERS_REQUIRED").is_none(), "openssl is required here");
-        return crate::support::skipped("openssl is not installed");
-    }
-
     let walk = Walk::through("Lock the port", "page-lock");
     assert_eq!(walk.nodes.len(), 1);
 }
 
+#[tier::needs(curl, openssl, python)]
 #[test]
 fn a_node_serves_tls_with_a_private_ca() {
-    if !crate::tls::has_tools() {
-        return;
-    }
-
     let walk = Walk::through("Serve over TLS", "page-tls");
     let log = walk.nodes[0].log();
     assert!(!log.contains("certificate"), "{log}");

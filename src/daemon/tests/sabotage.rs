@@ -18,8 +18,8 @@ fn names() -> Vec<String> {
     names.filter(|name| name.contains('_')).collect()
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn the_node_knows_no_sabotage() {
     let names = names();
     assert!(names.len() > 100, "only {} names: does the search still work?", names.len());

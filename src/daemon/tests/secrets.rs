@@ -65,8 +65,8 @@ fn rolled_out(steps: &[(&str, &str)]) -> (u64, u64, Vec<Option<u64>>) {
     (acknowledged as u64, outcome.history.len() as u64, counted.collect())
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn rolling_restarts_replace_the_secret_and_lose_no_count() {
     let (acknowledged, asked, counted) = rolled_out(&[(OLD, NEW), (NEW, OLD), (NEW, "")]);
     let is_whole = |count: &Option<u64>| count.is_some_and(|count| (acknowledged..=asked).contains(&count));
@@ -79,8 +79,8 @@ fn rolling_restarts_replace_the_secret_and_lose_no_count() {
     assert!(counted.iter().flatten().all(|count| *count < acknowledged), "{counted:?}, of {acknowledged}");
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn a_file_replaces_the_secret_of_running_nodes() {
     let files = scratch("secrets-files");
     let write = |node: &str, lines: &[&str]| std::fs::write(files.join(node), lines.join("\n")).unwrap();

@@ -10,8 +10,8 @@ use firedrill_host::Programs;
 /// People play it with the binary that `cargo build` makes.
 const DRILL: &str = include_str!("failover.toml");
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_binary_that_ships_survives_the_death_of_its_issuer() {
     let text = DRILL.replace("target/debug/firedrilld", env!("CARGO_BIN_EXE_firedrilld"));
     let none = |_: &Path| Err(std::io::ErrorKind::NotFound.into());

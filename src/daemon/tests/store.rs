@@ -127,18 +127,20 @@ async fn in_postgres(url: &str, node: &str) -> Result<Postgres, StoreError> {
     Postgres::open(url, &NodeId::new(node).unwrap(), Calendar::new(0, 1)).await
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn postgres_keeps_the_contract_for_each_of_two_nodes() {
-    let Some(url) = postgres("firedrill_rows").await else { return };
+    let url = postgres("firedrill_rows").await;
     contract(in_postgres(&url, "a").await.unwrap()).await;
     contract(in_postgres(&url, "it's \"b\"").await.unwrap()).await;
     let again = held(&mut in_postgres(&url, "a").await.unwrap()).await;
     assert_eq!(again.rows.len(), 5, "it is there when it is opened again");
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn rows_in_postgres_have_one_user_who_survives_the_end_of_a_connection() {
-    let Some(url) = postgres("firedrill_rows_ended").await else { return };
+    let url = postgres("firedrill_rows_ended").await;
     let mut store = in_postgres(&url, "a").await.unwrap();
     let why = in_postgres(&url, "a").await.unwrap_err().to_string();
     says(&why, &["another process uses the rows of node a", "stop that process"]);
@@ -203,8 +205,8 @@ async fn a_row_that_was_there_before_does_not_make_a_refused_batch_durable() {
     assert_eq!(held(&mut store).await.rows, [last]);
 }
 
+#[tier::nightly]
 #[tokio::test]
-#[ignore = "slow"]
 async fn a_file_that_another_program_holds_refuses_writes_until_it_lets_go() {
     let file = scratch("store-held").join("rows.db");
     let mut store = open(&file).await.unwrap();

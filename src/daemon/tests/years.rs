@@ -67,8 +67,8 @@ fn timed<T>(what: &str, action: impl FnOnce() -> T) -> T {
     result
 }
 
+#[tier::ci]
 #[tokio::test]
-#[ignore = "runs in .ci/run"]
 async fn a_new_node_has_a_year_of_rows_at_once_and_the_same_total() {
     let dir = scratch("years-rows");
     let mut store = Sqlite::open(&dir.join("drill-a.db"), Calendar::new(0, 1)).await.unwrap();
@@ -91,8 +91,8 @@ async fn a_new_node_has_a_year_of_rows_at_once_and_the_same_total() {
     patiently("a goes on", || (audit(&a, u64::MAX >> 1)["rows"].as_u64() > Some(sealed)).then_some(()));
 }
 
+#[tier::ci]
 #[tokio::test]
-#[ignore = "runs in .ci/run"]
 async fn what_was_issued_in_a_year_is_credited_once() {
     let dir = scratch("years-credited");
     let mut store = Sqlite::open(&dir.join("drill-a.db"), Calendar::new(0, 1)).await.unwrap();

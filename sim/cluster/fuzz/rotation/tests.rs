@@ -32,8 +32,8 @@ fn a_campaign_on_one_engine_never_leaves_it() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn any_fifty_seeds_have_a_partition_a_kill_a_clock_step_and_a_failover_on_turmoil() {
     for first in [0, 50, 77_777, 1 << 40] {
         let seed = (first..first + 50).find(|seed| matches!(turn(*seed).0, Turn::Medley)).unwrap();
@@ -50,8 +50,8 @@ fn any_fifty_seeds_have_a_partition_a_kill_a_clock_step_and_a_failover_on_turmoi
 }
 
 /// A row whose situation misses its conditions would stay untried, or be tried only by luck.
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_situation_of_each_promise_meets_its_conditions_and_keeps_it() {
     let mut untried = Vec::new();
 

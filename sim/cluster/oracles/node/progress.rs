@@ -100,8 +100,8 @@ mod tests {
     use super::*;
     use crate::oracles::testing::Bench;
 
+    #[tier::ci]
     #[test]
-    #[ignore = "runs in .ci/run"]
     fn a_moment_that_never_ends_fires_and_a_busy_one_does_not() {
         let mut bench = Bench::new(&["a"]);
         for _ in 0..AT_ONCE_MAX {

@@ -7,18 +7,15 @@ use firedrill::shrink::{ShrinkLimits, shrink_drill};
 use firedrill_host::Programs;
 
 use super::server;
-use crate::calls::has_python;
 use crate::parse;
 
 fn drawn(like: &DrillSpec, seeds: u64) -> Vec<DrillSpec> {
     (0..seeds).map(Programs.random(Some(like))).collect()
 }
 
+#[tier::needs(python)]
 #[test]
 fn drills_strike_in_the_first_boot_in_service_and_in_recovery_and_each_is_a_file() {
-    if !has_python() {
-        return;
-    }
     let files: Vec<String> =
         drawn(&server(2, "none", ""), 200).iter().map(|drill| drill.to_toml("")).collect();
     files.iter().for_each(|file| drop(parse(file).unwrap_or_else(|problems| panic!("{file}{problems}"))));
@@ -31,10 +28,11 @@ fn drills_strike_in_the_first_boot_in_service_and_in_recovery_and_each_is_a_file
     assert!(some(&|line| line.contains("answer") && line.contains("port = 9001") && line.contains("from")));
 }
 
+#[tier::needs(python)]
 #[test]
 fn drills_keep_to_the_kinds_targets_and_intensity_of_their_file() {
     let is_fault = |step: &&Step<Trigger>| !step.action.is("restart");
-    for aim in [true, false].into_iter().filter(|_| has_python()) {
+    for aim in [true, false] {
         let tuning =
             format!("[fuzz]\nfaults = ['crash', 'pause']\ntargets = ['b']\nintensity = 2\naim = {aim}");
         let drills = drawn(&server(3, "none", &tuning), 100);
@@ -52,8 +50,8 @@ fn drills_keep_to_the_kinds_targets_and_intensity_of_their_file() {
     }
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn shrinking_keeps_the_full_disk_of_a_server_that_also_syncs_too_little() {
     let shrunk = |fault: &str, seed| {
         let steps =
@@ -65,22 +63,19 @@ fn shrinking_keeps_the_full_disk_of_a_server_that_also_syncs_too_little() {
             shrink_drill(&Programs, &drill, &lost, Options::default(), limits).expect("it is configured")?;
         Some(small.scenario.steps.iter().map(|step| step.action.verb.name).collect::<Vec<_>>())
     };
-    if has_python() {
-        let small: Vec<_> =
-            (0..8).filter_map(|seed| shrunk("disk = { target = 'a', state = 'full' }", seed)).collect();
-        assert!(small.len() > 2 && small.iter().all(|verbs| *verbs == ["disk", "restart"]), "{small:?}");
-        // The power loss alone loses writes too.
-        assert!((0..8).any(|seed| shrunk("short_reads = 'a'", seed) == Some(vec!["restart"])));
-    }
+    let small: Vec<_> =
+        (0..8).filter_map(|seed| shrunk("disk = { target = 'a', state = 'full' }", seed)).collect();
+    assert!(small.len() > 2 && small.iter().all(|verbs| *verbs == ["disk", "restart"]), "{small:?}");
+    // The power loss alone loses writes too.
+    assert!((0..8).any(|seed| shrunk("short_reads = 'a'", seed) == Some(vec!["restart"])));
 }
 
+#[tier::needs(python)]
 #[test]
 fn some_drills_cut_the_power_between_a_crash_and_its_restart() {
     let is_meant = |steps: &[Step<Trigger>]| {
         steps.iter().map(|step| step.action.verb.name).eq(["crash", "kill", "restart"])
             && matches!(steps[1].start, Start::AfterStep(..))
     };
-    if has_python() {
-        assert!(drawn(&server(1, "none", ""), 100).iter().any(|drill| drill.steps.windows(3).any(is_meant)));
-    }
+    assert!(drawn(&server(1, "none", ""), 100).iter().any(|drill| drill.steps.windows(3).any(is_meant)));
 }

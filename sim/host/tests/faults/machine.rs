@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::calls::{PYTHON, has_python};
+use crate::calls::PYTHON;
 use crate::{parse, play, told};
 
 const OVERWRITE: &str = "echo new | dd of=file conv=notrunc";
@@ -79,8 +79,8 @@ fn on_ext4_a_data_sync_of_an_overwrite_commits_no_rename() {
     }
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn the_pages_of_a_failed_sync_are_readable_until_they_leave_the_cache() {
     let write = run("1500ms", &format!("{OVERWRITE},fsync || true"));
     let sync = run("3s", "sync file");
@@ -94,12 +94,9 @@ fn the_pages_of_a_failed_sync_are_readable_until_they_leave_the_cache() {
     assert_eq!(after(&[&run("4s", "dd if=file iflag=direct of=/dev/null")]), ["old"]);
 }
 
+#[tier::needs(python)]
 #[test]
 fn time_wait_lasts_a_minute_and_outlives_a_crash_but_not_the_power() {
-    if !has_python() {
-        return;
-    }
-
     let script = "files.'serve.py' = '''
 import socket
 server = socket.socket()

@@ -26,13 +26,9 @@ pub(crate) fn server(nodes: usize, defect: &str, more: &str) -> DrillSpec {
     parse(&text).unwrap_or_else(|problems| panic!("{problems}"))
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_faults_of_a_broken_disk_are_drawn_only_on_request() {
-    if !crate::calls::has_python() {
-        return;
-    }
-
     let drawn = |more: &str| -> Vec<String> {
         let drills = (0..100).map(Programs.random(Some(&server(2, "none", more))));
         drills.flat_map(|drill| drill.steps).map(|step| step.action.say(|_| "")).collect()
@@ -44,8 +40,8 @@ fn the_faults_of_a_broken_disk_are_drawn_only_on_request() {
     }
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn every_random_drill_is_a_valid_file_within_the_limits_of_its_scenario() {
     let writer = "program = 'bash -c \"while sleep 0.2; do echo >>log; echo >/dev/udp/10.0.0.1/9; done\"'";
     let stack = format!(

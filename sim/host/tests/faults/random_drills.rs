@@ -1,4 +1,4 @@
-//! Random drills find the defect that matches each fault, and blame no correct server. `.ci/nightly faults` runs these.
+//! Random drills find the defect that matches each fault, and blame no correct server.
 
 use firedrill::drill::{Driver, Options, run_drill};
 use firedrill::fuzz;
@@ -7,8 +7,7 @@ use firedrill::scenario::{DrillSpec, Step, Trigger};
 use firedrill::seeds::Seeds;
 use firedrill_host::Programs;
 
-use crate::calls::has_python;
-use crate::{parse, server};
+use crate::{parse, seeds_of_the_day};
 
 fn fails(drill: &DrillSpec) -> bool {
     let failure = run_drill(&Programs, drill, Options::default()).expect("it is configured").failure();
@@ -32,13 +31,13 @@ fn assert_found(verb: &str, like: &DrillSpec) {
     // One round tries each situation. A race also needs luck, and a half-open connection matters at only one of its ends.
     let count = if ["starve", "half_open"].contains(&verb) { 100 } else { 37 };
     let mut drills = (0..count).map(Programs.random(Some(like)));
-    assert!(!has_python() || drills.any(is_found), "no drill fails by `{verb}`");
+    assert!(drills.any(is_found), "no drill fails by `{verb}`");
 }
 
 macro_rules! found {
     ($($test:ident: $verb:literal, $nodes:literal, $defect:literal, $more:literal;)*) => {$(
+        #[tier::nightly]
         #[test]
-        #[ignore = "slow"]
         fn $test() {
             assert_found($verb, &super::server($nodes, $defect, $more));
         }
@@ -67,50 +66,43 @@ found! {
     a_name_that_does_not_resolve_finds_who_remembers_that: "dns_failure", 2, "caches_no_name", "";
 }
 
-/// The night has seeds of its own.
-fn nightly_seed() -> Option<u64> {
-    std::env::var("FIREDRILL_TEST_FIRST_SEED").ok().map(|seed| seed.parse().expect("a number"))
-}
-
 /// Plays a few seeds, or at night so many of the day's own.
 fn assert_passes(like: &DrillSpec, at_night: u64) {
-    let (from, count) = nightly_seed().map_or((0, 8), |first| (first, at_night));
+    let seeds = seeds_of_the_day(at_night, 8);
+    let (from, count) = (seeds.start, seeds.end - seeds.start);
     let played = fuzz::aimed_campaign(&Programs, Seeds { from, to: from + count }, like);
     assert_eq!((played.seeds, played.refused, played.found), (count, None, Vec::new()), "{}", like.name);
 }
 
-/// A drill beside this file, where its servers are installed.
-fn real(text: &str) -> Option<DrillSpec> {
+/// A drill beside this file.
+fn real(text: &str) -> DrillSpec {
     let config = format!("[config]\nfiles.'sql.py' = '''{}'''", include_str!("sql.py"));
-    (server("FIREDRILL_TEST_REDIS").is_some() && has_python())
-        .then(|| parse(&text.replace("[config]", &config)).unwrap_or_else(|problems| panic!("{problems}")))
+    parse(&text.replace("[config]", &config)).unwrap_or_else(|problems| panic!("{problems}"))
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn the_server_without_a_defect() {
     // It has two copies of its log, so a drill may damage one.
     for (nodes, survives) in [(1, "'disk_error', 'corrupt_file'"), (2, "'truncate_file'")] {
-        if has_python() {
-            assert_passes(&super::server(nodes, "none", &format!("survives = [{survives}]")), 200);
-        }
+        assert_passes(&super::server(nodes, "none", &format!("survives = [{survives}]")), 200);
     }
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn sqlite() {
-    real(include_str!("sqlite.toml")).iter().for_each(|drill| assert_passes(drill, 300));
+    assert_passes(&real(include_str!("sqlite.toml")), 300);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn postgresql() {
-    real(include_str!("postgresql.toml")).iter().for_each(|drill| assert_passes(drill, 300));
+    assert_passes(&real(include_str!("postgresql.toml")), 300);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn redis_that_syncs_every_write() {
-    real(include_str!("redis.toml")).iter().for_each(|drill| assert_passes(drill, 300));
+    assert_passes(&real(include_str!("redis.toml")), 300);
 }

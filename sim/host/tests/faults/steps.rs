@@ -2,7 +2,7 @@
 
 use firedrill::drill::Outcome;
 
-use crate::calls::{PYTHON, has_python};
+use crate::calls::PYTHON;
 use crate::{drill, play, told};
 
 const PRELUDE: &str = "import os, socket, threading, time
@@ -23,14 +23,13 @@ fn played(nodes: usize, code: &str, config: &str, steps: &[&str], seed: u64) -> 
 }
 
 fn assert_story(nodes: usize, code: &str, steps: &[&str], expected: &[&str]) {
-    if has_python() {
-        let outcome = played(nodes, code, "", steps, 1);
-        let told = told(&outcome);
-        expected.iter().for_each(|line| assert!(told.contains(line), "{line:?} is missing:\n{told}"));
-        assert_eq!((outcome.failure(), &outcome.idle), (None, &Vec::new()), "{told}");
-    }
+    let outcome = played(nodes, code, "", steps, 1);
+    let told = told(&outcome);
+    expected.iter().for_each(|line| assert!(told.contains(line), "{line:?} is missing:\n{told}"));
+    assert_eq!((outcome.failure(), &outcome.idle), (None, &Vec::new()), "{told}");
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_crash_keeps_unsynced_data_and_peers_see_it() {
     let code = "if me == 'b':
@@ -42,12 +41,9 @@ else: print('finds', open('unsynced').read())";
     assert_story(2, code, &["'1s'; crash = 'a'", "'2s'; restart = 'a'"], &expected);
 }
 
+#[tier::needs(python)]
 #[test]
 fn what_a_crash_has_kept_is_still_not_durable() {
-    if !has_python() {
-        return;
-    }
-
     let code = "if is_first: os.write(os.open('booted', os.O_WRONLY), b'unsynced')\nprint('has', os.path.getsize('booted'))";
     let steps = ["'1s'; crash = 'a'", "'2s'; restart = 'a'", "'3s'; restart = 'a'"];
     // Without the sync of every boot.
@@ -61,6 +57,7 @@ fn what_a_crash_has_kept_is_still_not_durable() {
     assert!((0..10).any(|seed| told(&play(&drill, seed)).contains("has 0")));
 }
 
+#[tier::needs(python)]
 #[test]
 fn one_process_of_a_tree_crashes() {
     let code = "os.posix_spawn('/bin/sleep', ['sleep', '99'], {})
@@ -73,6 +70,7 @@ for _ in range(2): print('status', os.wait()[1], round(time.monotonic()))";
     assert_story(1, code, &steps, &["kernel: python3", "status 9 1001", "kernel: sleep[", "status 9 1002"]);
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_full_disk_refuses_new_blocks_and_nothing_else() {
     let code = "file = os.open('log', os.O_RDWR | os.O_CREAT); os.write(file, b'x' * 4000); until(2)
@@ -90,6 +88,7 @@ until(4); print('later', attempt(os.write, file, b'x'))";
     assert_story(1, code, &["'1s'; disk = { target = 'a', state = 'full' }; for = '2s'"], &expected);
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_stalled_disk_holds_a_synchronous_write() {
     let code = "until(2); os.write(os.open('plain', os.O_RDWR | os.O_CREAT), b'x'); print('plain', round(time.monotonic()))
@@ -98,6 +97,7 @@ os.write(os.open('log', os.O_RDWR | os.O_CREAT | os.O_DSYNC), b'x'); print('sync
     assert_story(1, code, &[step], &["plain 1002", "synchronous 1008"]);
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_failed_sync_leaves_its_pages_unwritten_and_tells_each_open_file_once() {
     let code = "one, other = (os.open('log', os.O_RDWR | os.O_CREAT) for _ in range(2))
@@ -112,6 +112,7 @@ print('again', attempt(os.fsync, one), 'other', attempt(os.fsync, other), attemp
     assert_story(1, code, &["'1s'; fail_sync = 'a'; for = '2s'"], &expected);
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_disk_error_outlasts_a_restart_and_spares_the_files_of_the_real_machine() {
     let code = "if is_first: open('log', 'w').write('x'); os.sync()
@@ -120,6 +121,7 @@ else: print([attempt(action) for action in (lambda: open('log').read(), lambda: 
     assert_story(1, code, &steps, &["['Input/output error', 'Input/output error', 'done']"]);
 }
 
+#[tier::needs(python)]
 #[test]
 fn files_are_damaged_also_while_their_host_is_down() {
     let code = "if is_first: [open(name, 'wb').write(b'1' * 100) for name in ('wal', 'index')]; os.sync()
@@ -146,6 +148,7 @@ const CONNECTED: &str = "if me == 'a': peer = socket.create_server(('', 9000)).a
 else: until(0.5); peer = socket.create_connection(('a', 9000))
 ";
 
+#[tier::needs(python)]
 #[test]
 fn a_reset_reaches_both_ends_and_a_half_open_connection_one() {
     let code =
@@ -159,6 +162,7 @@ fn a_reset_reaches_both_ends_and_a_half_open_connection_one() {
     assert_story(2, &code, &["'1s'; half_open = { target = 'a', port = 9000 }"], &half_open);
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_reset_in_a_message_delivers_its_start() {
     let code = format!(
@@ -171,8 +175,8 @@ print(me, attempt(peer.recv, 9))"
     assert_story(2, &code, &["'1s'; reset_mid_message = 'a'"], &expected);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn time_wait_lets_a_client_have_more_connections_than_there_are_ports() {
     let code = "server = socket.create_server(('127.0.0.1', 9000))
 for _ in range(30000):
@@ -182,6 +186,7 @@ print('has connected')";
     assert_story(1, code, &[], &["has connected"]);
 }
 
+#[tier::needs(python)]
 #[test]
 fn one_connection_is_delayed_and_the_other_is_not() {
     let code = "if me == 'a':
@@ -195,6 +200,7 @@ else:
     assert_story(2, code, &[step], &["to port 9000 is delayed", "reads b'x' 1002", "reads b'x' 1005"]);
 }
 
+#[tier::needs(python)]
 #[test]
 fn reads_come_in_pieces_and_nothing_is_lost() {
     let code = format!(
@@ -204,6 +210,7 @@ else: pieces = list(iter(lambda: peer.recv(999), b'')); print('pieces', len(piec
     assert_story(2, &code, &["'1s'; short_reads = 'a'"], &["pieces True True"]);
 }
 
+#[tier::needs(python)]
 #[test]
 fn names_resolve_again_when_their_failure_is_over() {
     let code = "for second in (2, 4): until(second); print(me, second, [attempt(socket.gethostbyname, name) for name in 'ab'])";
@@ -215,6 +222,7 @@ fn names_resolve_again_when_their_failure_is_over() {
     assert_story(2, code, &["'1s'; dns_failure = 'a'; for = '2s'"], &expected);
 }
 
+#[tier::needs(python)]
 #[test]
 fn threads_switch_at_system_calls_unless_the_drill_says_no() {
     let code = "import ctypes
@@ -223,18 +231,18 @@ child = os.fork()
 until(1)
 for _ in range(100): os.pwrite(file, b'%d' % (number() + 1), 0)
 if child: until(2); print('whole', number() == 200)";
-    if has_python() {
-        assert!(told(&played(1, code, "", &[], 1)).contains("whole False"));
-        assert!(told(&played(1, code, "preempt = false", &[], 1)).contains("whole True"));
-    }
+    assert!(told(&played(1, code, "", &[], 1)).contains("whole False"));
+    assert!(told(&played(1, code, "preempt = false", &[], 1)).contains("whole True"));
 }
 
+#[tier::needs(python)]
 #[test]
 fn a_starved_thread_falls_behind() {
     let code = "until(1)\nfor _ in range(5000): os.getppid()\nprint('is late', time.monotonic() > 1001.2)";
     assert_story(1, code, &["'500ms'; starve = 'a'; for = '3500ms'"], &["ms after getppid", "is late True"]);
 }
 
+#[tier::needs(python)]
 #[test]
 fn ext4_keeps_the_name_of_a_synced_file_and_posix_does_not() {
     let code = "if is_first: os.mkdir('data'); os.sync(); file = os.open('data/log', os.O_CREAT | os.O_RDWR); os.write(file, b'x'); os.fsync(file)
@@ -245,5 +253,5 @@ else: print('there', os.path.exists('data/log'))";
             told(&played(1, code, config, &["'1s'; restart = 'a'"], seed)).contains("there False")
         })
     };
-    assert!(!has_python() || is_ever_lost("") && !is_ever_lost("file_system = 'ext4'"));
+    assert!(is_ever_lost("") && !is_ever_lost("file_system = 'ext4'"));
 }

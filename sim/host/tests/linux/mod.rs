@@ -8,17 +8,12 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Command, Stdio};
 
-use crate::calls::{PYTHON, has_python};
+use crate::calls::PYTHON;
 use crate::{parse, play, told};
 
 const NOBODY: u32 = 65_534;
-/// The seeds of random calls, such as `1000..5000`.
-const SEEDS: &str = "FIREDRILL_TEST_CALLS";
 
 fn assert_as_on_linux(script: &str, args: &str) {
-    if !has_python() {
-        return;
-    }
     let kind = args.split(' ').next().unwrap_or_default();
     let folder = std::env::temp_dir().join(format!("firedrill-{script}-{kind}-{}", std::process::id()));
     fs::create_dir_all(&folder).expect("there is room");
@@ -68,46 +63,54 @@ fn assert_as_on_linux(script: &str, args: &str) {
     }
 }
 
+#[tier::needs(python)]
 #[test]
 fn files() {
     assert_as_on_linux("files.py", "");
 }
 
+#[tier::needs(python)]
 #[test]
 fn processes_and_signals() {
     assert_as_on_linux("processes.py", "");
 }
 
+#[tier::needs(python)]
 #[test]
 fn memory_and_what_processes_share() {
     assert_as_on_linux("memory.py", "");
 }
 
+#[tier::needs(python)]
 #[test]
 fn sockets() {
     assert_as_on_linux("sockets.py", "");
 }
 
 fn assert_random_calls_as_on_linux(kind: &str) {
-    let seeds = std::env::var(SEEDS).unwrap_or_else(|_| "0..10".to_owned());
-    assert_as_on_linux("random_calls.py", &format!("{kind} {}", seeds.replace("..", " ")));
+    let seeds = crate::seeds_of_the_day(1000, 10);
+    assert_as_on_linux("random_calls.py", &format!("{kind} {} {}", seeds.start, seeds.end));
 }
 
+#[tier::needs(python)]
 #[test]
 fn random_calls_on_files() {
     assert_random_calls_as_on_linux("files");
 }
 
+#[tier::needs(python)]
 #[test]
 fn random_calls_on_sockets() {
     assert_random_calls_as_on_linux("sockets");
 }
 
+#[tier::needs(python)]
 #[test]
 fn random_calls_on_memory() {
     assert_random_calls_as_on_linux("memory");
 }
 
+#[tier::needs(python)]
 #[test]
 fn random_calls_on_processes() {
     assert_random_calls_as_on_linux("processes");

@@ -22,6 +22,9 @@ use crate::running::system::Apart;
 /// The drills whose log lines a campaign aims at, beside the run without faults.
 const SURVEY_DRILLS: u64 = 3;
 
+/// A scenario as text, and its run without faults.
+type CalmRun = (String, Arc<Record>);
+
 /// A driver with the hosts of one test.
 #[derive(Clone)]
 pub(super) struct OfTest<D> {
@@ -29,8 +32,8 @@ pub(super) struct OfTest<D> {
     pub(super) test: Arc<Test>,
     /// The test's own scenario. It leaves out the input seed, so that the shards of a campaign have the same file.
     pub(super) own_text: Arc<str>,
-    /// The last run without faults, with its scenario as text. The table and the generator of a campaign both need it.
-    pub(super) calm_run: Arc<Mutex<Option<(String, Arc<Record>)>>>,
+    /// The last run without faults. The table and the generator of a campaign both need it.
+    pub(super) calm_run: Arc<Mutex<Option<CalmRun>>>,
 }
 
 impl<D: Engine> OfTest<D> {

@@ -74,8 +74,8 @@ fn lengths_after<F: Future<Output = turmoil::Result> + 'static>(
     (1..=8).map(length).collect()
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_power_loss_before_a_sync_tears_that_record_and_a_crash_does_not() {
     const POWER_LOSS: &str = "{ target = 'there', power_loss = true }";
 
@@ -315,8 +315,8 @@ fn withdrawals(holds_lock: bool) -> Drill {
     test.barriers(barriers!(Step)).faults(&["delay_task", "kill"])
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_campaign_delays_a_task_at_a_barrier_and_crashes_its_host_there() {
     fails(&["overdrawn", "needs delay_task bank", "delayed task FAILED"], || withdrawals(false).fuzz(0..11));
     withdrawals(true).fuzz(0..11);
@@ -395,8 +395,8 @@ fn issuer(forgets_sync: bool, serves_early: bool) -> Drill {
     test.scenario("net.latency = '2ms'").faults(&["kill", "hold", "disk", "fail_sync", "short_reads"])
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn one_round_goes_through_the_points_and_finds_bugs_of_syncs_and_of_recovery() {
     issuer(false, false).fuzz(0..41);
 
@@ -404,8 +404,8 @@ fn one_round_goes_through_the_points_and_finds_bugs_of_syncs_and_of_recovery() {
     fails(&["a number came twice", "1 finding"], || issuer(false, true).fuzz(0..41));
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_table_counts_points_and_says_what_would_enable_a_situation() {
     let cells = [
         "3 of 3 points",

@@ -31,8 +31,8 @@ fn expects_order() -> Drill {
     })
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn one_round_reorders_messages_and_the_table_says_so() {
     let cells = [
         "reordered messages FAILED 1 of 1",
@@ -44,8 +44,8 @@ fn one_round_reorders_messages_and_the_table_says_so() {
     fails(&cells, || expects_order().scenario(NET).fuzz(4_711..4_734));
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_options_of_a_test_rule_situations_out() {
     let test = expects_order().scenario(NET).faults(&["kill", "link"]).without_power_loss();
     fails(&["crash survived 1", "power loss not tried", "lost request not tried"], || test.fuzz(0..11));

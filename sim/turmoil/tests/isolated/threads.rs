@@ -53,8 +53,8 @@ fn a_blocking_task_ends_before_its_host_goes_on_and_always_on_the_same_worker() 
     .run();
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_thread_that_spins_does_not_stop_the_simulation() {
     client(|| async {
         let (sender, receiver) = mpsc::channel();

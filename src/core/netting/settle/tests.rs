@@ -225,8 +225,8 @@ fn schedule(seed: u64, forgets: bool) -> LedgerState {
     store
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn however_settles_are_crossed_the_ledger_is_exact() {
     let (mut netted, mut replayed, mut rejected) = (0, 0, 0);
     for seed in 0..3_000 {
@@ -247,8 +247,8 @@ fn however_settles_are_crossed_the_ledger_is_exact() {
     assert!(netted > 1_000 && replayed > 300 && rejected > 300, "{netted} {replayed} {rejected}");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn whatever_the_store_forgets_the_ledger_is_exact_with_what_it_has() {
     for seed in 0..3_000 {
         check_books(&schedule(seed, true));

@@ -225,8 +225,8 @@ fn an_eviction_lasts_until_it_is_undone_and_never_empties_the_list() {
     assert_eq!(cluster.run(1), "1");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_list_comes_to_rest_under_any_steady_fault_and_is_whole_again_afterwards() {
     for seed in 0..200 {
         let mut rng = Seed::from_u64(seed).rng();

@@ -89,8 +89,8 @@ proptest! {
     /// More members, senders and counters than there is room for, waves of them leaving and being reaped: every table
     /// keeps its bound. Each run comes to those of members, watermarks and counters for certain. The notes come close
     /// to theirs and no further, since nobody's place among the members is reaped three times while a note lasts.
+    #[tier::ci]
     #[test]
-    #[ignore = "runs in .ci/run"]
     fn crowds_exceed_no_bound(crowds in proptest::collection::vec(crowd(), 1..16)) {
         let (mut rig, mut met, mut notes) = (Rig::new(), 0, 0);
         rig.hear_b(5);

@@ -9,7 +9,7 @@ use sqlx::{AssertSqlSafe, Connection as _, Executor as _, PgConnection};
 use super::{Node, balance, fund, settle_one, stop, transfer};
 use crate::altered::{self, inspect};
 use crate::ledger::wall;
-use crate::support::Daemon;
+use crate::support::{Backend, Daemon};
 
 pub(super) const DAY_MS: i64 = 86_400_000;
 const YEAR_MS: i64 = 365 * DAY_MS;
@@ -75,103 +75,104 @@ fn days(daemon: &Daemon, account: &str) -> Vec<i64> {
     lines.as_array().unwrap().iter().rev().map(day).collect()
 }
 
+#[tier::each_store]
 #[tokio::test]
-async fn a_start_with_the_clock_a_year_ahead_frees_no_key_and_leaves_no_date() {
-    for node in Node::on_each("ahead").await {
-        let daemon = node.start();
-        fund(&daemon, "wallet:ann");
-        settle_one(&daemon, "before");
-        stop(daemon);
+async fn a_start_with_the_clock_a_year_ahead_frees_no_key_and_leaves_no_date(backend: Backend) {
+    let node = Node::on(backend, "ahead").await;
+    let daemon = node.start();
+    fund(&daemon, "wallet:ann");
+    settle_one(&daemon, "before");
+    stop(daemon);
 
-        step(&node, YEAR_MS).await;
-        assert_eq!(retained(&node).await, 0);
-        let daemon = node.start();
-        settle_one(&daemon, "meanwhile");
-        assert_eq!(transfer(&daemon, "meanwhile", "wallet:ann", "wallet:bob", 2).status, 200);
-        stop(daemon);
+    step(&node, YEAR_MS).await;
+    assert_eq!(retained(&node).await, 0);
+    let daemon = node.start();
+    settle_one(&daemon, "meanwhile");
+    assert_eq!(transfer(&daemon, "meanwhile", "wallet:ann", "wallet:bob", 2).status, 200);
+    stop(daemon);
 
-        step(&node, -YEAR_MS).await;
-        let daemon = node.start();
-        assert_eq!(fund(&daemon, "wallet:ann"), "already");
-        settle_one(&daemon, "after");
-        assert_eq!(balance(&daemon, "wallet:ann"), Ok((101, 0)));
-        assert_eq!(days(&daemon, "wallet:ann"), [0; 5]);
-        stop(daemon);
+    step(&node, -YEAR_MS).await;
+    let daemon = node.start();
+    assert_eq!(fund(&daemon, "wallet:ann"), "already");
+    settle_one(&daemon, "after");
+    assert_eq!(balance(&daemon, "wallet:ann"), Ok((101, 0)));
+    assert_eq!(days(&daemon, "wallet:ann"), [0; 5]);
+    stop(daemon);
 
-        // Nothing is kept a year longer, either.
-        step(&node, 31 * DAY_MS).await;
-        assert_eq!(retained(&node).await, 0, "no node ran");
-        let daemon = node.start();
-        assert_eq!(daemon.post("/netting/confirm-clock").status, 200);
-        stop(daemon);
-        assert_eq!(retained(&node).await, 5);
-    }
+    // Nothing is kept a year longer, either.
+    step(&node, 31 * DAY_MS).await;
+    assert_eq!(retained(&node).await, 0, "no node ran");
+    let daemon = node.start();
+    assert_eq!(daemon.post("/netting/confirm-clock").status, 200);
+    stop(daemon);
+    assert_eq!(retained(&node).await, 5);
 }
 
+#[tier::each_store]
 #[tokio::test]
-async fn a_start_with_the_clock_a_year_behind_changes_no_date_and_ages_nothing() {
-    for node in Node::on_each("behind").await {
-        let daemon = node.start();
-        fund(&daemon, "wallet:ann");
-        stop(daemon);
+async fn a_start_with_the_clock_a_year_behind_changes_no_date_and_ages_nothing(backend: Backend) {
+    let node = Node::on(backend, "behind").await;
+    let daemon = node.start();
+    fund(&daemon, "wallet:ann");
+    stop(daemon);
 
-        step(&node, -YEAR_MS).await;
-        let daemon = node.start();
-        fund(&daemon, "wallet:bob");
-        assert!(daemon.log().contains("clock is behind the ledger"), "{}", daemon.log());
-        stop(daemon);
+    step(&node, -YEAR_MS).await;
+    let daemon = node.start();
+    fund(&daemon, "wallet:bob");
+    assert!(daemon.log().contains("clock is behind the ledger"), "{}", daemon.log());
+    stop(daemon);
 
-        step(&node, YEAR_MS).await;
-        assert_eq!(retained(&node).await, 0);
-        let daemon = node.start();
-        assert_eq!(fund(&daemon, "wallet:bob"), "already");
-        assert_eq!(days(&daemon, "external:bank"), [0, 0]);
-        assert_eq!(days(&daemon, "wallet:bob"), [0]);
-    }
+    step(&node, YEAR_MS).await;
+    assert_eq!(retained(&node).await, 0);
+    let daemon = node.start();
+    assert_eq!(fund(&daemon, "wallet:bob"), "already");
+    assert_eq!(days(&daemon, "external:bank"), [0, 0]);
+    assert_eq!(days(&daemon, "wallet:bob"), [0]);
 }
 
+#[tier::each_store]
 #[tokio::test]
-async fn an_operator_corrects_a_ledger_that_began_with_a_wrong_clock() {
-    for node in Node::on_each("began").await {
-        let daemon = node.start();
-        fund(&daemon, "wallet:ann");
-        stop(daemon);
-        step(&node, -YEAR_MS).await;
-        let daemon = node.start();
-        assert_eq!(days(&daemon, "wallet:ann"), [365], "nothing says which clock was wrong");
-        assert_eq!(daemon.post("/netting/confirm-clock").status, 200);
-        settle_one(&daemon, "after");
-        assert_eq!(days(&daemon, "wallet:ann"), [0, 0]);
-        stop(daemon);
-        assert_eq!(retained(&node).await, 0);
-    }
+async fn an_operator_corrects_a_ledger_that_began_with_a_wrong_clock(backend: Backend) {
+    let node = Node::on(backend, "began").await;
+    let daemon = node.start();
+    fund(&daemon, "wallet:ann");
+    stop(daemon);
+    step(&node, -YEAR_MS).await;
+    let daemon = node.start();
+    assert_eq!(days(&daemon, "wallet:ann"), [365], "nothing says which clock was wrong");
+    assert_eq!(daemon.post("/netting/confirm-clock").status, 200);
+    settle_one(&daemon, "after");
+    assert_eq!(days(&daemon, "wallet:ann"), [0, 0]);
+    stop(daemon);
+    assert_eq!(retained(&node).await, 0);
 }
 
+#[tier::each_store]
 #[tokio::test]
-async fn a_ledger_without_a_stored_time_takes_it_from_its_latest_row() {
-    for node in Node::on_each("adopted").await {
-        let daemon = node.start();
-        fund(&daemon, "wallet:ann");
-        stop(daemon);
-        step(&node, YEAR_MS).await;
-        let mut backdoor = node.backdoor().await;
-        for table in ["ledger_clock", "ledger_gaps"] {
-            assert_eq!(backdoor.write(&format!("DELETE FROM {table}")).await, 1);
-        }
-        assert_eq!(retained(&node).await, 0, "only this start says that a year has passed");
-        let daemon = node.start();
-        fund(&daemon, "wallet:bob");
-        stop(daemon);
-        for table in ["ledger_clock", "ledger_gaps"] {
-            assert_eq!(backdoor.write(&format!("DELETE FROM {table}")).await, 1);
-        }
-        assert_eq!(retained(&node).await, 1, "a row says so too");
+async fn a_ledger_without_a_stored_time_takes_it_from_its_latest_row(backend: Backend) {
+    let node = Node::on(backend, "adopted").await;
+    let daemon = node.start();
+    fund(&daemon, "wallet:ann");
+    stop(daemon);
+    step(&node, YEAR_MS).await;
+    let mut backdoor = node.backdoor().await;
+    for table in ["ledger_clock", "ledger_gaps"] {
+        assert_eq!(backdoor.write(&format!("DELETE FROM {table}")).await, 1);
     }
+    assert_eq!(retained(&node).await, 0, "only this start says that a year has passed");
+    let daemon = node.start();
+    fund(&daemon, "wallet:bob");
+    stop(daemon);
+    for table in ["ledger_clock", "ledger_gaps"] {
+        assert_eq!(backdoor.write(&format!("DELETE FROM {table}")).await, 1);
+    }
+    assert_eq!(retained(&node).await, 1, "a row says so too");
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn a_step_of_the_database_under_running_nodes_is_undone() {
-    let Some(node) = Node::on_postgres("running").await else { return };
+    let node = Node::on(Backend::Postgres, "running").await;
     let mut clock = own_clock(&node).await;
     let (a, b) = (node.ledger().await, node.ledger().await);
     let fund = async |ledger, key| altered::transfer(ledger, key, "external:bank", "wallet:ann", 1).await;
@@ -190,18 +191,18 @@ async fn a_step_of_the_database_under_running_nodes_is_undone() {
     assert_eq!(days(&node.start(), "wallet:ann"), [0; 5]);
 }
 
+#[tier::each_store]
 #[tokio::test]
-async fn a_key_that_is_in_use_again_outlives_a_second_removal_of_its_old_record() {
-    for node in Node::on_each("twice").await {
-        let ledger = node.ledger().await;
-        let fund = async || altered::transfer(&ledger, "1", "external:bank", "wallet:ann", 1).await;
-        fund().await;
-        tokio::time::sleep(Duration::from_millis(3)).await;
-        let (records, before_ms) = ledger.old(Duration::ZERO).await.unwrap();
-        ledger.forget(&records, before_ms).await.unwrap();
-        tokio::time::sleep(Duration::from_millis(3)).await;
-        assert_eq!(fund().await, Answer::Post(Post::Posted));
-        ledger.forget(&records, before_ms).await.unwrap();
-        assert_eq!(fund().await, Answer::Post(Post::Already));
-    }
+async fn a_key_that_is_in_use_again_outlives_a_second_removal_of_its_old_record(backend: Backend) {
+    let node = Node::on(backend, "twice").await;
+    let ledger = node.ledger().await;
+    let fund = async || altered::transfer(&ledger, "1", "external:bank", "wallet:ann", 1).await;
+    fund().await;
+    tokio::time::sleep(Duration::from_millis(3)).await;
+    let (records, before_ms) = ledger.old(Duration::ZERO).await.unwrap();
+    ledger.forget(&records, before_ms).await.unwrap();
+    tokio::time::sleep(Duration::from_millis(3)).await;
+    assert_eq!(fund().await, Answer::Post(Post::Posted));
+    ledger.forget(&records, before_ms).await.unwrap();
+    assert_eq!(fund().await, Answer::Post(Post::Already));
 }

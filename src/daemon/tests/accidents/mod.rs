@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 use sqlx::Connection as _;
 
 use crate::altered::Backdoor;
-use crate::support::{Answer, Daemon, cluster_env, firedrilld, postgres, run, scratch};
+use crate::support::{Answer, Backend, Daemon, cluster_env, firedrilld, postgres, run, scratch};
 
 /// A node that nets, and its store.
 #[derive(Clone)]
@@ -32,17 +32,15 @@ struct Node {
 }
 
 impl Node {
-    /// One on each kind of store.
-    async fn on_each(test: &str) -> Vec<Self> {
-        let file = scratch(&format!("accidents-{test}")).join("ledger.db");
-        let on_file =
-            Self { test: test.to_owned(), url: format!("sqlite:{}", file.display()), env: Vec::new() };
-        std::iter::once(on_file).chain(Self::on_postgres(test).await).collect()
-    }
-
-    async fn on_postgres(test: &str) -> Option<Self> {
-        let url = postgres(&format!("accidents_{test}")).await?;
-        Some(Self { test: test.to_owned(), url, env: Vec::new() })
+    async fn on(backend: Backend, test: &str) -> Self {
+        let url = match backend {
+            Backend::Sqlite => {
+                let file = scratch(&format!("accidents-{test}")).join("ledger.db");
+                format!("sqlite:{}", file.display())
+            }
+            Backend::Postgres => postgres(&format!("accidents_{test}")).await,
+        };
+        Self { test: test.to_owned(), url, env: Vec::new() }
     }
 
     /// The same with one more setting.

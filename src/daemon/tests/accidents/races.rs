@@ -14,7 +14,7 @@ use sqlx::{AssertSqlSafe, Connection as _, Executor as _, PgConnection};
 use super::Node;
 use crate::altered::{inspect, transfer};
 use crate::ledger::{ask, pay};
-use crate::support::PATIENCE;
+use crate::support::{Backend, PATIENCE};
 
 /// Opens a session with these movements.
 pub(super) async fn record(ledger: &Ledger, scope: &str, movements: Vec<Movement>) -> SessionId {
@@ -71,9 +71,10 @@ async fn take_back(node: &Node, tables: &[&str]) -> String {
     redo.join("; ")
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn a_retry_that_the_first_attempt_overtakes_is_answered_as_a_retry() {
-    let Some(node) = Node::on_postgres("race_retry").await else { return };
+    let node = Node::on(Backend::Postgres, "race_retry").await;
     let ledger = node.ledger().await;
     let deposit = || transfer(&ledger, "key", "external:bank", "wallet:ann", 1);
     deposit().await;
@@ -83,9 +84,10 @@ async fn a_retry_that_the_first_attempt_overtakes_is_answered_as_a_retry() {
     assert_eq!(answer, Answer::Post(Post::Already));
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn a_movement_that_is_rejected_while_its_result_is_read_is_not_reported_as_posted() {
-    let Some(node) = Node::on_postgres("race_result").await else { return };
+    let node = Node::on(Backend::Postgres, "race_result").await;
     let ledger = node.ledger().await;
     let mut backdoor = node.backdoor().await;
     let order = pay("order", "wallet:ann", "wallet:bob", 5);
@@ -104,9 +106,10 @@ async fn a_movement_that_is_rejected_while_its_result_is_read_is_not_reported_as
     assert_eq!(overtaken(&node, &settling, ask(&ledger, &result)).await, rejected);
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn of_two_nodes_that_archive_at_once_the_later_time_holds() {
-    let Some(node) = Node::on_postgres("race_archives").await else { return };
+    let node = Node::on(Backend::Postgres, "race_archives").await;
     let ledger = node.ledger().await;
     transfer(&ledger, "key", "external:bank", "wallet:ann", 1).await;
     tokio::time::sleep(Duration::from_millis(3)).await;
@@ -117,29 +120,29 @@ async fn of_two_nodes_that_archive_at_once_the_later_time_holds() {
     assert_eq!(inspect(&ledger).await, [""; 0]);
 }
 
+#[tier::each_store]
 #[tokio::test]
-async fn lines_may_be_archived_between_two_pages_of_an_inspection() {
-    for node in Node::on_each("race_pages").await {
-        let ledger = node.ledger().await;
-        let mut inspector = ledger.inspector().await;
-        let mut keys = 0..;
+async fn lines_may_be_archived_between_two_pages_of_an_inspection(backend: Backend) {
+    let node = Node::on(backend, "race_pages").await;
+    let ledger = node.ledger().await;
+    let mut inspector = ledger.inspector().await;
+    let mut keys = 0..;
 
-        // The last statement grows past the page that was read, and then loses all lines but its last.
-        for _ in 0..16 {
-            for key in keys.by_ref().take(2) {
-                transfer(&ledger, &key.to_string(), "external:bank", "wallet:ann", 1).await;
-            }
-            tokio::time::sleep(Duration::from_millis(3)).await;
-            archive(&ledger, Duration::ZERO).await;
-            assert_eq!(inspector.step().await.unwrap().0, [""; 0]);
+    // The last statement grows past the page that was read, and then loses all lines but its last.
+    for _ in 0..16 {
+        for key in keys.by_ref().take(2) {
+            transfer(&ledger, &key.to_string(), "external:bank", "wallet:ann", 1).await;
         }
+        tokio::time::sleep(Duration::from_millis(3)).await;
+        archive(&ledger, Duration::ZERO).await;
+        assert_eq!(inspector.step().await.unwrap().0, [""; 0]);
     }
 }
 
+#[tier::nightly]
 #[tokio::test]
-#[ignore = "slow"]
 async fn two_nodes_that_do_everything_at_once_find_nothing_altered() {
-    let Some(node) = Node::on_postgres("race_all").await else { return };
+    let node = Node::on(Backend::Postgres, "race_all").await;
     let ledgers = [node.ledger().await, node.ledger().await];
     let clients = Cell::new(4);
 

@@ -6,7 +6,7 @@ use std::process::Command;
 use serde_json::{Value, json};
 
 use super::{Node, balance, fund, settle_one, stop};
-use crate::support::{Daemon, eventually, postgres, run, scratch};
+use crate::support::{Backend, Daemon, eventually, postgres, run, scratch};
 
 /// Runs a client of PostgreSQL on the node's database.
 fn client(program: &str, node: &Node, arguments: &[&str]) {
@@ -43,56 +43,53 @@ fn follow(daemon: &Daemon, from: &str) -> Result<Value, Value> {
     Err(answer.json()["detail"].clone())
 }
 
+#[tier::each_store]
 #[tokio::test]
-async fn a_follower_of_what_a_restore_lost_is_told_however_much_is_settled_since() {
-    for node in Node::on_each("follower").await {
-        let daemon = node.start();
-        settle_one(&daemon, "kept");
-        let backup = dump(&node).await;
-        let note = node.file().map(|file| file.with_extension("db.settled"));
-        let noted = note.as_ref().map(|note| std::fs::read(note).unwrap());
-        stop(daemon);
-        let daemon = node.start();
-        settle_one(&daemon, "lost");
-        let mut lost = vec![follow(&daemon, "after=1").unwrap()["next"].clone()];
-        assert_eq!(lost, [2], "a restart leaves no number out");
-        stop(daemon);
+async fn a_follower_of_what_a_restore_lost_is_told_however_much_is_settled_since(backend: Backend) {
+    let node = Node::on(backend, "follower").await;
+    let daemon = node.start();
+    settle_one(&daemon, "kept");
+    let backup = dump(&node).await;
+    let note = node.file().map(|file| file.with_extension("db.settled"));
+    let noted = note.as_ref().map(|note| std::fs::read(note).unwrap());
+    stop(daemon);
+    let daemon = node.start();
+    settle_one(&daemon, "lost");
+    let mut lost = vec![follow(&daemon, "after=1").unwrap()["next"].clone()];
+    assert_eq!(lost, [2], "a restart leaves no number out");
+    stop(daemon);
 
-        for round in 0..3 {
-            restore(&node, &backup);
-            match (round, note.as_ref().zip(noted.as_ref())) {
-                (1, Some((note, noted))) => std::fs::write(note, noted).unwrap(),
-                (2, Some((note, _))) => std::fs::remove_file(note).unwrap(),
-                _ => {}
-            }
-            let daemon = node.start();
-            let mut sessions = Vec::new();
-            for key in ["new", "newer", "newest"] {
-                for after in &lost {
-                    assert_eq!(
-                        follow(&daemon, &format!("after={after}")),
-                        Err(json!({"resume": 1})),
-                        "before {key}"
-                    );
-                }
-                sessions.push(Value::from(settle_one(&daemon, key)));
-            }
-            let resumed = follow(&daemon, "after=1").unwrap();
-            let found = resumed["sessions"].as_array().unwrap().iter().map(|one| one["session"].clone());
-            assert_eq!((found.collect::<Vec<_>>(), &resumed["skipped"]), (sessions, &0.into()));
-            assert_eq!(
-                follow(&daemon, &format!("after={}", resumed["next"])).unwrap()["sessions"],
-                json!([])
-            );
-            lost.push(resumed["next"].clone());
-            stop(daemon);
+    for round in 0..3 {
+        restore(&node, &backup);
+        match (round, note.as_ref().zip(noted.as_ref())) {
+            (1, Some((note, noted))) => std::fs::write(note, noted).unwrap(),
+            (2, Some((note, _))) => std::fs::remove_file(note).unwrap(),
+            _ => {}
         }
+        let daemon = node.start();
+        let mut sessions = Vec::new();
+        for key in ["new", "newer", "newest"] {
+            for after in &lost {
+                assert_eq!(
+                    follow(&daemon, &format!("after={after}")),
+                    Err(json!({"resume": 1})),
+                    "before {key}"
+                );
+            }
+            sessions.push(Value::from(settle_one(&daemon, key)));
+        }
+        let resumed = follow(&daemon, "after=1").unwrap();
+        let found = resumed["sessions"].as_array().unwrap().iter().map(|one| one["session"].clone());
+        assert_eq!((found.collect::<Vec<_>>(), &resumed["skipped"]), (sessions, &0.into()));
+        assert_eq!(follow(&daemon, &format!("after={}", resumed["next"])).unwrap()["sessions"], json!([]));
+        lost.push(resumed["next"].clone());
+        stop(daemon);
     }
 }
 
 #[tokio::test]
 async fn a_cursor_tells_even_if_the_store_cannot_know_that_it_was_restored() {
-    let node = Node::on_each("cursor").await.remove(0);
+    let node = Node::on(Backend::Sqlite, "cursor").await;
     let [note, snapshot] = ["db.settled", "snapshot"].map(|name| node.file().unwrap().with_extension(name));
     let daemon = node.start();
     settle_one(&daemon, "kept");
@@ -121,9 +118,10 @@ async fn a_cursor_tells_even_if_the_store_cannot_know_that_it_was_restored() {
     }
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn a_node_neither_reads_nor_writes_until_a_restore_has_ended() {
-    let Some(node) = Node::on_postgres("restoring").await else { return };
+    let node = Node::on(Backend::Postgres, "restoring").await;
     let daemon = node.start();
     fund(&daemon, "wallet:ann");
     let backup = dump(&node).await;

@@ -17,7 +17,7 @@ use sqlx::{AssertSqlSafe, Connection as _, Executor as _, SqlSafeStr as _};
 use super::{Node, balance, fund, stop, transfer};
 use crate::altered::{self, inspect};
 use crate::ledger::{ask, pay};
-use crate::support::eventually;
+use crate::support::{Backend, eventually};
 
 /// Creates the tables as the releases did: 1 and 3.
 async fn tables(node: &Node, version: i64) {
@@ -128,9 +128,10 @@ async fn funded(node: &Node) -> Older {
     older
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn an_older_node_writes_nothing_after_the_upgrade_and_its_sessions_are_settled() {
-    let Some(node) = Node::on_postgres("refused").await else { return };
+    let node = Node::on(Backend::Postgres, "refused").await;
     let mut older = funded(&node).await;
     let small = pay("small", "wallet:ann", "wallet:bob", 5);
     for scope in ["open", "half"] {
@@ -170,9 +171,10 @@ async fn an_older_node_writes_nothing_after_the_upgrade_and_its_sessions_are_set
     assert_eq!(inspect(&ledger).await, Vec::<String>::new());
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn a_start_that_is_refused_leaves_the_older_node_its_tables() {
-    let Some(node) = Node::on_postgres("kept").await else { return };
+    let node = Node::on(Backend::Postgres, "kept").await;
     let mut older = funded(&node).await;
     let why = node.with("STORE__SECRET", "a secret that no row knows").refusal();
     assert!(why.contains("have no checksums with [store] secret yet"), "{why}");
@@ -180,9 +182,10 @@ async fn a_start_that_is_refused_leaves_the_older_node_its_tables() {
     assert_eq!(balance(&node.start(), "wallet:ann"), Ok((40, 0)));
 }
 
+#[tier::needs(postgres)]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_upgrade_under_load_has_every_acknowledged_payment_and_no_deadlock() {
-    let Some(node) = Node::on_postgres("load").await else { return };
+    let node = Node::on(Backend::Postgres, "load").await;
     funded(&node).await;
     let (paid, is_over) = (Arc::new(AtomicI64::new(0)), Arc::new(AtomicBool::new(false)));
     let mut writers = Vec::new();
@@ -229,12 +232,13 @@ async fn an_upgrade_under_load_has_every_acknowledged_payment_and_no_deadlock() 
     assert_eq!(inspect(&ledger).await, Vec::<String>::new());
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn an_upgrade_gives_way_to_a_transaction_that_locks_in_another_order() {
     const WAITS: &str = "SELECT EXISTS (SELECT 1 FROM pg_locks WHERE NOT granted AND relation = CAST('movements' AS regclass) \
                          AND database = (SELECT oid FROM pg_database WHERE datname = current_database()))";
     for version in [1, 3] {
-        let Some(node) = Node::on_postgres(&format!("order_{version}")).await else { return };
+        let node = Node::on(Backend::Postgres, &format!("order_{version}")).await;
         tables(&node, version).await;
         let mut older = Older::connect(&node).await.0;
         older.execute("BEGIN; DELETE FROM movements").await.unwrap();
@@ -286,14 +290,15 @@ async fn harm(node: &Node, since: Since) {
     }
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn what_an_older_node_posted_is_never_dropped_and_a_repair_brings_it_into_the_balances() {
-    let count = if std::env::var_os("FIREDRILL_TEST_ALL").is_some() { 4 } else { 2 };
+    let count = if tier::is_nightly!() { 4 } else { 2 };
     for (reconciled, sealed) in
         [(false, false), (true, true), (true, false), (false, true)].into_iter().take(count)
     {
         let since = Since { reconciled, sealed };
-        let Some(node) = Node::on_postgres("repair").await else { return };
+        let node = Node::on(Backend::Postgres, "repair").await;
         harm(&node, since).await;
 
         let daemon = node.start();
@@ -336,9 +341,10 @@ async fn what_an_older_node_posted_is_never_dropped_and_a_repair_brings_it_into_
     }
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn a_session_that_an_older_node_left_open_leads_to_the_repair() {
-    let Some(node) = Node::on_postgres("left_open").await else { return };
+    let node = Node::on(Backend::Postgres, "left_open").await;
     let daemon = node.start();
     fund(&daemon, "wallet:ann");
     stop(daemon);
@@ -359,52 +365,52 @@ async fn a_session_that_an_older_node_left_open_leads_to_the_repair() {
     assert_eq!((balance(&daemon, "wallet:ann"), balance(&daemon, "wallet:bob")), (Ok((40, 0)), Ok((60, 0))));
 }
 
+#[tier::each_store]
 #[tokio::test]
-async fn a_reconcile_does_not_undo_a_payment_whose_line_is_gone() {
-    for node in Node::on_each("lineless").await {
-        let daemon = node.start();
-        fund(&daemon, "wallet:ann");
-        for (key, minor) in [("ten", 10), ("fifty", 50)] {
-            assert_eq!(transfer(&daemon, key, "wallet:ann", "wallet:bob", minor).status, 200);
-        }
-        let mut backdoor = node.backdoor().await;
-        assert_eq!(backdoor.write("UPDATE accounts SET minor = 7 WHERE account = 'wallet:ann'").await, 1);
-        assert_eq!(backdoor.write("DELETE FROM lines WHERE account = 'wallet:ann' AND number = 3").await, 1);
-        let stopped = daemon.post("/netting/reconcile");
-        assert!(stopped.status == 500 && stopped.body.contains("drop: tx_fifty\""), "{stopped:?}");
-        stop(daemon);
-        node.run("--repair").unwrap();
-        assert_eq!(balance(&node.start(), "wallet:ann"), Ok((40, 0)));
-
-        // This one is in the balance already.
-        assert_eq!(backdoor.write("DELETE FROM lines WHERE account = 'wallet:ann' AND number = 2").await, 1);
-        let why = node.run("--repair").unwrap_err();
-        assert!(why.contains("lacks posting tx_ten, but other lines of it are missing"), "{why}");
-        assert_eq!(balance(&node.start(), "wallet:ann"), Ok((40, 0)));
+async fn a_reconcile_does_not_undo_a_payment_whose_line_is_gone(backend: Backend) {
+    let node = Node::on(backend, "lineless").await;
+    let daemon = node.start();
+    fund(&daemon, "wallet:ann");
+    for (key, minor) in [("ten", 10), ("fifty", 50)] {
+        assert_eq!(transfer(&daemon, key, "wallet:ann", "wallet:bob", minor).status, 200);
     }
+    let mut backdoor = node.backdoor().await;
+    assert_eq!(backdoor.write("UPDATE accounts SET minor = 7 WHERE account = 'wallet:ann'").await, 1);
+    assert_eq!(backdoor.write("DELETE FROM lines WHERE account = 'wallet:ann' AND number = 3").await, 1);
+    let stopped = daemon.post("/netting/reconcile");
+    assert!(stopped.status == 500 && stopped.body.contains("drop: tx_fifty\""), "{stopped:?}");
+    stop(daemon);
+    node.run("--repair").unwrap();
+    assert_eq!(balance(&node.start(), "wallet:ann"), Ok((40, 0)));
+
+    // This one is in the balance already.
+    assert_eq!(backdoor.write("DELETE FROM lines WHERE account = 'wallet:ann' AND number = 2").await, 1);
+    let why = node.run("--repair").unwrap_err();
+    assert!(why.contains("lacks posting tx_ten, but other lines of it are missing"), "{why}");
+    assert_eq!(balance(&node.start(), "wallet:ann"), Ok((40, 0)));
 }
 
+#[tier::each_store]
 #[tokio::test]
-async fn a_balance_whose_postings_have_left_is_not_made_up_from_the_rest() {
-    for node in Node::on_each("baseless").await {
-        let ledger = node.ledger().await;
-        for wallet in ["wallet:ann", "wallet:bob"] {
-            altered::transfer(&ledger, wallet, "external:bank", wallet, 100).await;
-        }
-        tokio::time::sleep(Duration::from_millis(3)).await;
-        let (records, before_ms) = ledger.old(Duration::ZERO).await.unwrap();
-        ledger.forget(&records, before_ms).await.unwrap();
-        tokio::time::sleep(Duration::from_millis(3)).await;
-        altered::transfer(&ledger, "more", "external:bank", "wallet:bob", 1).await;
-        let mut backdoor = node.backdoor().await;
-        assert_eq!(backdoor.write("DELETE FROM lines WHERE account LIKE 'wallet:%'").await, 3);
-        assert_eq!(backdoor.write("UPDATE accounts SET reserved = 1 WHERE account = 'wallet:ann'").await, 1);
-        ask(&ledger, &Request::Reconcile).await;
-        ledger.close().await;
-        drop(ledger);
-        let why = node.run("--repair").unwrap_err();
-        assert!(why.contains("wallet:bob in EUR lacks posting tx_more, but other lines"), "{why}");
-        let kept = "SELECT CAST(minor AS TEXT) FROM accounts WHERE account LIKE 'wallet:%' ORDER BY account";
-        assert_eq!(backdoor.read(kept).await.unwrap(), ["100", "101"]);
+async fn a_balance_whose_postings_have_left_is_not_made_up_from_the_rest(backend: Backend) {
+    let node = Node::on(backend, "baseless").await;
+    let ledger = node.ledger().await;
+    for wallet in ["wallet:ann", "wallet:bob"] {
+        altered::transfer(&ledger, wallet, "external:bank", wallet, 100).await;
     }
+    tokio::time::sleep(Duration::from_millis(3)).await;
+    let (records, before_ms) = ledger.old(Duration::ZERO).await.unwrap();
+    ledger.forget(&records, before_ms).await.unwrap();
+    tokio::time::sleep(Duration::from_millis(3)).await;
+    altered::transfer(&ledger, "more", "external:bank", "wallet:bob", 1).await;
+    let mut backdoor = node.backdoor().await;
+    assert_eq!(backdoor.write("DELETE FROM lines WHERE account LIKE 'wallet:%'").await, 3);
+    assert_eq!(backdoor.write("UPDATE accounts SET reserved = 1 WHERE account = 'wallet:ann'").await, 1);
+    ask(&ledger, &Request::Reconcile).await;
+    ledger.close().await;
+    drop(ledger);
+    let why = node.run("--repair").unwrap_err();
+    assert!(why.contains("wallet:bob in EUR lacks posting tx_more, but other lines"), "{why}");
+    let kept = "SELECT CAST(minor AS TEXT) FROM accounts WHERE account LIKE 'wallet:%' ORDER BY account";
+    assert_eq!(backdoor.read(kept).await.unwrap(), ["100", "101"]);
 }

@@ -54,6 +54,7 @@ fn numbers(folder: &Path) -> BTreeSet<u32> {
     lines(folder, None).iter().map(number).collect()
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn a_file_that_was_taken_away_gets_no_more_records_and_its_name_is_not_used_again() {
     let dir = scratch("files-taken");

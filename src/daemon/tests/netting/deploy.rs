@@ -27,9 +27,10 @@ fn pay_until_confirmed(nodes: &[SocketAddr], customer: u64, number: u64) {
     }
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn a_rolling_deploy_under_load_loses_no_movement_and_at_most_one_window_for_each_stop() {
-    let Some(url) = postgres("netting_deploy").await else { return };
+    let url = postgres("netting_deploy").await;
     let addrs: [SocketAddr; 3] = free();
     let names = ["a", "b", "c"];
     let list: Vec<(&str, SocketAddr)> = names.into_iter().zip(addrs).collect();

@@ -106,8 +106,8 @@ fn a_request_that_may_have_arrived_has_an_unknown_outcome_and_is_not_sent_again(
     assert_refused(&record(&b), "OWNER.UNREACHABLE");
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn an_owner_that_stays_silent_times_out() {
     let owner = TcpListener::bind("127.0.0.1:0").unwrap();
     let (_a, b) = pair("silent", owner.local_addr().ok());
@@ -124,9 +124,10 @@ fn a_node_of_another_cluster_at_the_address_of_the_owner_takes_nothing() {
     assert_eq!(call(&stranger, "GET", &format!("{MOVEMENTS}/k"), &Value::Null).status, 404);
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn nothing_goes_to_a_configured_address_whose_node_is_no_member() {
-    let Some(url) = crate::support::postgres("forward_no_member").await else { return };
+    let url = crate::support::postgres("forward_no_member").await;
     let owner = TcpListener::bind("127.0.0.1:0").unwrap();
     let nodes = format!("a={},b", owner.local_addr().unwrap());
     let b = node("no-member", "b", &[("STORE__URL", &url), ("NETTING__NODES", &nodes)]);

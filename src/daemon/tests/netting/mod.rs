@@ -1,7 +1,4 @@
 //! Real nodes that net: one on an SQLite file, two on one PostgreSQL, and every request with every fault.
-//!
-//! PostgreSQL is the one of `FIREDRILL_TEST_POSTGRES`, a url of a server in which databases may be made. Without it those
-//! tests say that they were skipped; with `FIREDRILL_TEST_POSTGRES_REQUIRED` set that is a failure.
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 

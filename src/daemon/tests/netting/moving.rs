@@ -65,12 +65,12 @@ impl Source {
     }
 
     /// A database on which a node has made the ledger's tables.
-    async fn started_target(&self) -> Option<String> {
-        let url = postgres(self.test).await?;
+    async fn started_target(&self) -> String {
+        let url = postgres(self.test).await;
         let mut command = self.command(&url);
         command.env("FIREDRILL_ISSUANCE__ENABLED", "false");
         Daemon::spawn(command).stop();
-        Some(url)
+        url
     }
 }
 
@@ -85,9 +85,10 @@ async fn execute(url: &str, sql: &'static str) {
     sqlx::raw_sql(sql).execute(&mut PgConnection::connect(url).await.unwrap()).await.unwrap();
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn balances_keys_rows_and_cursors_go_on_in_postgresql() {
-    let Some(url) = postgres("move_whole").await else { return };
+    let url = postgres("move_whole").await;
     let (source, node) = Source::start("move_whole");
     // More than a page, with keys that the two databases sort differently.
     let batch = |prefix: &str| {
@@ -132,9 +133,10 @@ async fn balances_keys_rows_and_cursors_go_on_in_postgresql() {
     assert_ends(source.command(&source.url), 1, "was moved to the PostgreSQL database move_whole");
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn a_target_with_data_is_refused_and_both_stores_stay_usable() {
-    let Some(url) = postgres("move_taken").await else { return };
+    let url = postgres("move_taken").await;
     let source = Source::stopped("move_taken");
     let other = Daemon::spawn(source.command(&url));
     source.move_to(&url, 1, "in use by a node");
@@ -147,11 +149,12 @@ async fn a_target_with_data_is_refused_and_both_stores_stay_usable() {
     assert_eq!(balances(&Daemon::spawn(source.command(&source.url)))["wallet:ann"], (5_000, 0));
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn a_move_whose_commit_is_in_doubt_can_only_be_finished() {
-    let Some(elsewhere) = postgres("move_elsewhere").await else { return };
+    let elsewhere = postgres("move_elsewhere").await;
     let source = Source::stopped("move_interrupted");
-    let url = source.started_target().await.unwrap();
+    let url = source.started_target().await;
     let fails_at_commit = "CREATE FUNCTION fail() RETURNS TRIGGER LANGUAGE plpgsql AS 'BEGIN RAISE ''no commit''; END'; \
         CREATE CONSTRAINT TRIGGER fails AFTER INSERT ON postings INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION fail()";
     execute(&url, fails_at_commit).await;
@@ -171,11 +174,12 @@ async fn a_move_whose_commit_is_in_doubt_can_only_be_finished() {
     source.move_to(&url, 1, "needs a backup of the database");
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn a_copy_that_is_wrong_is_not_committed() {
     let source = Source::stopped("move_wrong");
     source.move_to(&source.url, 1, "set it to the PostgreSQL");
-    let Some(url) = source.started_target().await else { return };
+    let url = source.started_target().await;
 
     let alters = "CREATE FUNCTION bump() RETURNS TRIGGER LANGUAGE plpgsql AS 'BEGIN NEW.last := 9; RETURN NEW; END'; \
         CREATE TRIGGER alters BEFORE INSERT ON settled FOR EACH ROW EXECUTE FUNCTION bump()";
@@ -206,9 +210,10 @@ fn a_file_without_its_log_is_not_moved() {
     source.move_to(&unreached, 1, "is not an SQLite file");
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn a_node_on_a_backup_from_before_the_move_refuses_it_once_it_hears_a_peer() {
-    let Some(url) = postgres("move_backup").await else { return };
+    let url = postgres("move_backup").await;
     let source = Source::stopped("move_backup");
     std::fs::copy(source.path(), format!("{}.backup", source.path())).unwrap();
     source.move_to(&url, 0, "verified");
@@ -232,10 +237,10 @@ fn await_row(node: &Daemon) {
     eventually("a row", || node.get("/audit").json()["rows"].as_u64().filter(|rows| *rows > 0));
 }
 
+#[tier::ci]
 #[tokio::test]
-#[ignore = "runs in .ci/run"]
 async fn rows_are_moved_under_another_id_only_after_the_node_has_run_under_it() {
-    let Some(url) = postgres("move_wrong_id").await else { return };
+    let url = postgres("move_wrong_id").await;
     let (source, node) = Source::start("move_wrong_id");
     await_row(&node);
     node.stop();
@@ -262,10 +267,10 @@ async fn rows_are_moved_under_another_id_only_after_the_node_has_run_under_it() 
     assert_ends(source.move_as("b", &url), 0, "issuance rows: ");
 }
 
+#[tier::ci]
 #[tokio::test]
-#[ignore = "runs in .ci/run"]
 async fn the_file_of_a_standby_belongs_to_it_although_all_rows_are_the_issuers() {
-    let Some(url) = postgres("move_standby").await else { return };
+    let url = postgres("move_standby").await;
     let (issuer, a) = Source::start("move_standby");
     let standby = Source { test: issuer.test, url: format!("{}.standby", issuer.url) };
     let mut command = standby.command_as("b", &standby.url);
@@ -298,9 +303,10 @@ async fn the_file_of_a_standby_belongs_to_it_although_all_rows_are_the_issuers()
     assert_ends(seeded, 0, "cluster.node_id cannot be checked");
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn any_node_moves_a_ledger_without_issuance_rows() {
-    let Some(url) = postgres("move_ledger_only").await else { return };
+    let url = postgres("move_ledger_only").await;
     let source = Source::stopped("move_ledger_only");
     source.execute("DELETE FROM spine; DELETE FROM promised").await;
 

@@ -9,7 +9,7 @@ use sqlx::Connection as _;
 
 use super::{command, free, pay, start};
 use crate::altered::Backdoor;
-use crate::support::{Daemon, PATIENCE, eventually, postgres, scratch};
+use crate::support::{Backend, Daemon, PATIENCE, eventually, postgres, scratch};
 
 fn deposit(key: &str) -> Value {
     pay(key, "external:bank", "wallet:ann", 1)
@@ -47,8 +47,8 @@ fn movements_of(node: &Daemon, owner: &str) -> String {
     scopes.find(|scope| node.get(&format!("{scope}/owner")).json()["owner"] == owner).unwrap() + "/movements"
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn stuck_owners_do_not_fail_forwards_to_a_healthy_one() {
     const STUCK: [&str; 5] = ["c", "d", "e", "f", "g"];
 
@@ -82,31 +82,31 @@ fn stuck_owners_do_not_fail_forwards_to_a_healthy_one() {
     }
 }
 
+#[tier::each_store]
+#[tier::ci]
 #[tokio::test]
-#[ignore = "runs in .ci/run"]
-async fn health_checks_are_answered_while_callers_fill_the_server() {
+async fn health_checks_are_answered_while_callers_fill_the_server(backend: Backend) {
     let file = format!("sqlite:{}/node.db", scratch("overload").display());
-    for url in std::iter::once(file).chain(postgres("overload").await) {
-        let node = start("overload", "a", &[("a", free::<1>()[0])], &url, &[]);
-        let (mut backdoor, lock) = if url.starts_with("sqlite:") {
-            (Backdoor::Sqlite(sqlx::SqliteConnection::connect(&url).await.unwrap()), "DELETE FROM sessions")
-        } else {
-            (Backdoor::Postgres(sqlx::PgConnection::connect(&url).await.unwrap()), "LOCK TABLE sessions")
-        };
-        backdoor.write("BEGIN").await;
-        backdoor.write(lock).await;
+    let url = if backend == Backend::Sqlite { file } else { postgres("overload").await };
+    let node = start("overload", "a", &[("a", free::<1>()[0])], &url, &[]);
+    let (mut backdoor, lock) = if url.starts_with("sqlite:") {
+        (Backdoor::Sqlite(sqlx::SqliteConnection::connect(&url).await.unwrap()), "DELETE FROM sessions")
+    } else {
+        (Backdoor::Postgres(sqlx::PgConnection::connect(&url).await.unwrap()), "LOCK TABLE sessions")
+    };
+    backdoor.write("BEGIN").await;
+    backdoor.write(lock).await;
 
-        let waiting = callers(&node, "/netting/scopes/s/movements", 2_000);
-        eventually("the server is full", || node.get("/members").body.contains("SERVER.BUSY").then_some(()));
-        for path in ["/health", "/health/ready", "/health/netting"] {
-            assert!(node.get(path).json()["status"].is_string(), "{path}");
-        }
-        assert_eq!(node.get("/metrics").status, 200);
-
-        backdoor.write("ROLLBACK").await;
-        for text in waiting.into_iter().map(response) {
-            assert!(text.starts_with("HTTP/1.1 200") || text.contains("retry-after"), "{text}");
-        }
-        assert_eq!(node.get("/members").status, 200);
+    let waiting = callers(&node, "/netting/scopes/s/movements", 2_000);
+    eventually("the server is full", || node.get("/members").body.contains("SERVER.BUSY").then_some(()));
+    for path in ["/health", "/health/ready", "/health/netting"] {
+        assert!(node.get(path).json()["status"].is_string(), "{path}");
     }
+    assert_eq!(node.get("/metrics").status, 200);
+
+    backdoor.write("ROLLBACK").await;
+    for text in waiting.into_iter().map(response) {
+        assert!(text.starts_with("HTTP/1.1 200") || text.contains("retry-after"), "{text}");
+    }
+    assert_eq!(node.get("/members").status, 200);
 }

@@ -35,9 +35,10 @@ fn movements(scope: &str) -> String {
     format!("/netting/scopes/{scope}/movements")
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn a_wallet_is_spent_once_by_two_scopes_on_two_nodes_at_once() {
-    let Some(store) = wait(postgres("firedrill_spend")) else { return };
+    let store = wait(postgres("firedrill_spend"));
     let [a, b] = free();
     let nodes = [("a", a), ("b", b)];
     let (a, b) = (start("spend", "a", &nodes, &store, &[]), start("spend", "b", &nodes, &store, &[]));
@@ -80,9 +81,10 @@ fn a_wallet_is_spent_once_by_two_scopes_on_two_nodes_at_once() {
     }
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn a_call_to_the_wrong_node_is_told_where_to_go_and_is_taken_there() {
-    let Some(store) = wait(postgres("firedrill_misrouted")) else { return };
+    let store = wait(postgres("firedrill_misrouted"));
     let [addr_a, addr_b] = free();
     let nodes = [("a", addr_a), ("b", addr_b)];
     // Without addresses in the list, each node finds the other's among its facts.
@@ -154,9 +156,10 @@ fn to_own(scope: &str, n: i64) -> Value {
     pay(&format!("m-{n}"), "wallet:hot", &format!("wallet:{scope}-{n}"), n + 1)
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn kill_9_during_a_settle_is_swept_by_the_other_node_and_the_ledger_is_exact() {
-    let Some(store) = wait(postgres("firedrill_killed")) else { return };
+    let store = wait(postgres("firedrill_killed"));
     let [addr_a, addr_b] = free();
     let nodes = [("a", addr_a), ("b", addr_b)];
     let narrow = ("NETTING__CHUNK_WIDTH", "1");
@@ -252,9 +255,10 @@ fn kill_9_during_a_settle_is_swept_by_the_other_node_and_the_ledger_is_exact() {
     assert_eq!(found["wallet:hot"].0, 1_000_000 - (1..=WIDE).sum::<i64>() - (1..=made).sum::<i64>());
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn a_graceful_stop_leaves_nothing_for_the_other_node() {
-    let Some(store) = wait(postgres("firedrill_left")) else { return };
+    let store = wait(postgres("firedrill_left"));
     let [a, b] = free();
     let nodes = [("a", a), ("b", b)];
     let (mut a, b) = (start("left", "a", &nodes, &store, &[]), start("left", "b", &nodes, &store, &[]));
@@ -278,9 +282,10 @@ fn is_locked(store: &str) -> bool {
     })
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn a_node_that_is_frozen_in_a_transaction_does_not_hold_up_the_other() {
-    let Some(store) = wait(postgres("firedrill_frozen")) else { return };
+    let store = wait(postgres("firedrill_frozen"));
     let [addr_a, addr_b] = free();
     let nodes = [("a", addr_a), ("b", addr_b)];
     let (a, b) = (start("frozen", "a", &nodes, &store, &[]), start("frozen", "b", &nodes, &store, &[]));
@@ -324,9 +329,10 @@ fn a_node_that_is_frozen_in_a_transaction_does_not_hold_up_the_other() {
     assert_exact(&b);
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn a_new_list_of_nodes_moves_scopes_while_the_nodes_run() {
-    let Some(store) = wait(postgres("firedrill_relist")) else { return };
+    let store = wait(postgres("firedrill_relist"));
     let [a, b] = free();
     let nodes = [("a", a), ("b", b)];
     let (a, b) = (start("relist", "a", &nodes, &store, &[]), start("relist", "b", &nodes, &store, &[]));
@@ -346,9 +352,10 @@ fn a_new_list_of_nodes_moves_scopes_while_the_nodes_run() {
     assert_exact(&a);
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn two_nodes_issue_and_net_in_one_database() {
-    let Some(store) = wait(postgres("firedrill_both")) else { return };
+    let store = wait(postgres("firedrill_both"));
     let [a, b] = free();
     let nodes = [("a", a), ("b", b)];
     let issuance = [

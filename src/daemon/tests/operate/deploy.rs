@@ -102,9 +102,10 @@ fn only_evictions_replace_the_pods_of_the_stateful_set_and_their_budget_keeps_a_
     assert_eq!(behind(STATEFUL_SET, "updateStrategy:\n    type: ").next(), Some("OnDelete"));
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn the_pods_of_the_stateful_set_form_a_cluster_and_pass_their_probes_without_a_token() {
-    let Some(url) = postgres("operate_pods").await else { return };
+    let url = postgres("operate_pods").await;
     let addrs = [(); 3].map(|()| free_addr().to_string());
     let pods = [0, 1, 2].map(|number| {
         // One machine has each port once, and no Service.

@@ -16,6 +16,7 @@ fn advice(parts: &[&[(&str, &str)]], url: &str) -> String {
     said[said.find("GRANT").unwrap_or_else(|| panic!("no advice: {said}"))..].to_owned()
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn the_advised_grants_are_enough() {
     for (number, (parts, revoke)) in [
@@ -27,7 +28,7 @@ async fn the_advised_grants_are_enough() {
     .into_iter()
     .enumerate()
     {
-        let Some(url) = postgres(&format!("operate_grants_{number}")).await else { return };
+        let url = postgres(&format!("operate_grants_{number}")).await;
         execute(&url, &format!("{revoke} FROM PUBLIC")).await;
         let weak = as_new_user(&url, &format!("Weak-{number}")).await;
         execute(&url, &advice(&[parts], &weak)).await;
@@ -35,9 +36,10 @@ async fn the_advised_grants_are_enough() {
     }
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn the_grants_of_the_page_are_enough() {
-    let Some(url) = postgres("operate_granted").await else { return };
+    let url = postgres("operate_granted").await;
     execute(
         &url,
         "REVOKE ALL ON DATABASE operate_granted FROM PUBLIC; REVOKE ALL ON SCHEMA public FROM PUBLIC",
@@ -50,9 +52,10 @@ async fn the_grants_of_the_page_are_enough() {
     uses_both_stores(&Daemon::spawn(node("granted", &[ISSUANCE, NETTING], &weak)), "in");
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn a_user_who_does_not_own_the_tables_is_told_to_act_as_their_owner() {
-    let Some(url) = postgres("operate_owner").await else { return };
+    let url = postgres("operate_owner").await;
     let (owner, other) = (as_new_user(&url, "first-owner").await, as_new_user(&url, "not-the-owner").await);
     execute(&url, "GRANT ALL ON DATABASE operate_owner TO PUBLIC; GRANT ALL ON SCHEMA public TO PUBLIC")
         .await;

@@ -12,7 +12,7 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use super::{ended, execute, is_installed, user_and_host};
+use super::{ended, execute, user_and_host};
 use crate::page::blocks::{blocks, commands, without_comment};
 use crate::support::{Daemon, SECRET, eventually, free_addr, postgres, scratch};
 
@@ -303,27 +303,26 @@ impl Machine {
     }
 }
 
+#[tier::needs(curl, sqlite3)]
 #[test]
 fn a_node_on_sqlite_is_installed_backed_up_upgraded_rolled_back_and_restored() {
     on_sqlite("operate-handbook-sqlite", true);
 }
 
+#[tier::needs(curl, pg_dump, postgres)]
 #[tokio::test]
 async fn a_node_on_postgresql_is_installed_backed_up_upgraded_rolled_back_and_restored() {
     on_postgresql("operate_handbook", true).await;
 }
 
+#[tier::ci]
 #[tokio::test]
-#[ignore = "runs in .ci/run"]
 async fn a_ledger_that_is_not_pinned_is_restored_without_accepting_the_loss() {
     on_sqlite("operate-handbook-unpinned", false);
     on_postgresql("operate_handbook_unpinned", false).await;
 }
 
 fn on_sqlite(name: &str, is_pinned: bool) {
-    if !is_installed("sqlite3") || !is_installed("curl") {
-        return;
-    }
     let mut machine = Machine::new(name, None, is_pinned);
     machine.live(
         SQLITE,
@@ -368,10 +367,7 @@ fn on_sqlite(name: &str, is_pinned: bool) {
 }
 
 async fn on_postgresql(name: &str, is_pinned: bool) {
-    let Some(url) = postgres(name).await else { return };
-    if !is_installed("pg_dump") || !is_installed("curl") {
-        return;
-    }
+    let url = postgres(name).await;
     let (administrator, server) = user_and_host(&url);
     let (host, port) = server.rsplit_once(':').unwrap();
     let role = format!("DO $$ BEGIN CREATE ROLE {name} LOGIN; EXCEPTION WHEN duplicate_object THEN END $$");

@@ -68,13 +68,3 @@ async fn execute(url: &str, statements: &str) {
 fn user_and_host(url: &str) -> (&str, &str) {
     url.split('/').nth(2).unwrap().rsplit_once('@').unwrap()
 }
-
-/// Whether a program is installed. Where servers are required, it has to be.
-fn is_installed(program: &str) -> bool {
-    let is_there = Command::new(program).arg("--version").output().is_ok();
-    if !is_there {
-        assert!(std::env::var_os("FIREDRILL_TEST_SERVERS_REQUIRED").is_none(), "{program} is required here");
-        crate::support::skipped(&format!("{program} is not installed"));
-    }
-    is_there
-}

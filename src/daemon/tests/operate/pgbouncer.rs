@@ -7,7 +7,7 @@ use serde_json::json;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{Connection as _, Executor as _, PgConnection};
 
-use super::{ISSUANCE, NETTING, ended, execute, is_installed, node, user_and_host, uses_both_stores};
+use super::{ISSUANCE, NETTING, ended, execute, node, user_and_host, uses_both_stores};
 use crate::ledger::pay;
 use crate::support::{Daemon, eventually, free_addr, postgres, scratch, scratched};
 
@@ -23,12 +23,9 @@ struct PgBouncer {
 }
 
 impl PgBouncer {
-    async fn start(name: &str, settings: &str) -> Option<Self> {
-        let direct = postgres(name).await?;
+    async fn start(name: &str, settings: &str) -> Self {
+        let direct = postgres(name).await;
         let program = if std::path::Path::new(DEBIAN).exists() { DEBIAN } else { "pgbouncer" };
-        if !is_installed(program) {
-            return None;
-        }
         let (user, server) = user_and_host(&direct);
         let (host, port) = server.rsplit_once(':').unwrap();
         let (dir, addr) = (scratch(name), free_addr());
@@ -44,7 +41,7 @@ impl PgBouncer {
             Command::new(program).arg(dir.join("pgbouncer.ini")).stderr(Stdio::null()).spawn().unwrap();
         let started = Self { child, url: format!("postgres://{user}@{addr}/{name}"), direct };
         eventually("PgBouncer listens", || TcpStream::connect(addr).ok());
-        Some(started)
+        started
     }
 
     /// Changes its configuration while it runs. No connection ends by that.
@@ -81,6 +78,7 @@ const WITNESS: &str = r#"
     CREATE TRIGGER see AFTER INSERT ON postings FOR EACH ROW EXECUTE FUNCTION public.see();
     CREATE TRIGGER see AFTER INSERT OR UPDATE ON "issuance a".spine FOR EACH ROW EXECUTE FUNCTION public.see();"#;
 
+#[tier::needs(pgbouncer, postgres)]
 #[tokio::test]
 async fn in_session_mode_a_node_works_and_keeps_its_settings_and_its_lock() {
     // The second one drops startup parameters without a word.
@@ -88,7 +86,7 @@ async fn in_session_mode_a_node_works_and_keeps_its_settings_and_its_lock() {
         ("pgbouncer_plain", ""),
         ("pgbouncer_ignoring", "ignore_startup_parameters = options,extra_float_digits"),
     ] {
-        let Some(pooler) = PgBouncer::start(name, settings).await else { return };
+        let pooler = PgBouncer::start(name, settings).await;
         let careless = ["synchronous_commit = off", "default_transaction_isolation = serializable"];
         execute(&pooler.direct, &careless.map(|it| format!("ALTER DATABASE {name} SET {it};")).concat())
             .await;
@@ -118,6 +116,7 @@ async fn in_session_mode_a_node_works_and_keeps_its_settings_and_its_lock() {
     }
 }
 
+#[tier::needs(pgbouncer, postgres)]
 #[tokio::test]
 async fn in_other_modes_a_node_does_not_start_and_says_what_to_set() {
     for (name, settings) in [
@@ -128,7 +127,7 @@ async fn in_other_modes_a_node_does_not_start_and_says_what_to_set() {
             "pool_mode = transaction\nserver_round_robin = 1\nignore_startup_parameters = options,extra_float_digits",
         ),
     ] {
-        let Some(pooler) = PgBouncer::start(name, settings).await else { return };
+        let pooler = PgBouncer::start(name, settings).await;
         // Two sessions in the pool, so that there is something to go round.
         if name.ends_with("round") {
             let mut one = PgConnection::connect(&pooler.url).await.unwrap();
@@ -146,10 +145,11 @@ async fn in_other_modes_a_node_does_not_start_and_says_what_to_set() {
     }
 }
 
+#[tier::needs(pgbouncer, postgres)]
 #[tokio::test]
 async fn a_running_node_says_what_to_set_when_the_mode_changes() {
     const NAME: &str = "pgbouncer_changed";
-    let Some(pooler) = PgBouncer::start(NAME, "pool_mode = session").await else { return };
+    let pooler = PgBouncer::start(NAME, "pool_mode = session").await;
     let running = Daemon::spawn(node(NAME, &[ISSUANCE, NETTING], &pooler.url));
     uses_both_stores(&running, "before");
     let switch = async |from: &str, to: &str| {
@@ -182,13 +182,14 @@ const OWNERS: &str = "
     END $$;
     CREATE TRIGGER see AFTER INSERT ON postings FOR EACH ROW EXECUTE FUNCTION public.see();";
 
+#[tier::needs(pgbouncer, postgres)]
 #[tokio::test]
 async fn no_statement_runs_in_the_session_of_another_connection_when_the_mode_changes() {
     const NAME: &str = "pgbouncer_crossed";
     // After RECONNECT, PgBouncer may wait for server_login_retry.
     let settings =
         "pool_mode = session\nserver_login_retry = 1\nignore_startup_parameters = extra_float_digits";
-    let Some(pooler) = PgBouncer::start(NAME, settings).await else { return };
+    let pooler = PgBouncer::start(NAME, settings).await;
     let running = Daemon::spawn(node(NAME, &[ISSUANCE, NETTING], &pooler.url));
     uses_both_stores(&running, "before");
     execute(&pooler.direct, OWNERS).await;
@@ -223,14 +224,15 @@ async fn no_statement_runs_in_the_session_of_another_connection_when_the_mode_ch
     assert_eq!(balances["balances"]["wallet:bob"]["EUR"]["minor"], sent);
 }
 
+#[tier::needs(pgbouncer, postgres)]
 #[tokio::test]
 async fn options_that_it_refuses_and_a_pool_that_is_too_small_are_named() {
-    let Some(pooler) = PgBouncer::start("pgbouncer_small", "default_pool_size = 1").await else { return };
+    let pooler = PgBouncer::start("pgbouncer_small", "default_pool_size = 1").await;
     let url = format!("{}?options=-c%20work_mem%3D8MB", pooler.url);
     let (_, said) = ended(node("pgbouncer_small", &[NETTING], &url));
     assert!(said.contains("remove it from the url"), "{said}");
     // It takes the node's whole patience.
-    if std::env::var_os("FIREDRILL_TEST_ALL").is_some() {
+    if tier::is_nightly!() {
         let (_, said) = ended(node("pgbouncer_small", &[NETTING], &pooler.url));
         assert!(said.contains("raise pool_size to 9 for each node"), "{said}");
     }

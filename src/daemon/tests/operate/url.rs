@@ -14,9 +14,10 @@ fn check(url: &str) -> (i32, String) {
     ended(command)
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn a_node_starts_with_parameters_that_it_ignores_and_logs_no_secret_at_any_level() {
-    let Some(url) = postgres("operate_secrets").await else { return };
+    let url = postgres("operate_secrets").await;
     let pgpass = scratch("operate-pgpass").join("pgpass");
     std::fs::write(&pgpass, "hunter2\\").unwrap();
     std::fs::set_permissions(&pgpass, std::fs::Permissions::from_mode(0o600)).unwrap();
@@ -38,9 +39,10 @@ async fn a_node_starts_with_parameters_that_it_ignores_and_logs_no_secret_at_any
     }
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn debug_shows_no_password() {
-    let Some(url) = postgres("operate_debug").await else { return };
+    let url = postgres("operate_debug").await;
     let url = format!("{url}?password=hunter2");
     let config = "[cluster]\nnode_id = 'a'\n[issuance]\nenabled = true\nissuer = 'a'";
     let config = firedrill_core::config::Config::parse(config, &Default::default()).unwrap();
@@ -50,22 +52,27 @@ async fn debug_shows_no_password() {
     assert!(!shown.contains("hunter2"), "{shown}");
 }
 
-#[tokio::test]
-async fn a_password_that_was_read_as_port_or_database_is_in_no_error() {
+#[test]
+fn a_password_that_was_read_as_port_or_database_is_in_no_error() {
     let nobody = free_addr();
-    let mut urls = vec![format!("postgres://{nobody}/hunter2@db/ledger")];
-    if let Some(url) = postgres("operate_ambiguous").await {
-        let (user, host) = user_and_host(&url);
-        urls.extend([
-            format!("{url}&password=hunter2"),
-            format!("postgres://{user}%3Ahunter2@{host}/postgres"),
-        ]);
-    }
-    for url in urls {
-        let (code, said) = ended(node("ambiguous", &[ISSUANCE], &url));
-        assert!(code == 1 && said.contains("write / as %2F"), "{url}: {said}");
-        assert!(!said.contains("hunter2") && !said.contains(&nobody.to_string()), "{url}: {said}");
-    }
+    let said = refusal_without_password(&format!("postgres://{nobody}/hunter2@db/ledger"));
+    assert!(!said.contains(&nobody.to_string()), "{said}");
+}
+
+#[tier::needs(postgres)]
+#[tokio::test]
+async fn a_password_that_a_server_took_for_a_name_is_in_no_error() {
+    let url = postgres("operate_ambiguous").await;
+    let (user, host) = user_and_host(&url);
+    refusal_without_password(&format!("{url}&password=hunter2"));
+    refusal_without_password(&format!("postgres://{user}%3Ahunter2@{host}/postgres"));
+}
+
+fn refusal_without_password(url: &str) -> String {
+    let name = format!("ambiguous-{}", url.len());
+    let (code, said) = ended(node(&name, &[ISSUANCE], url));
+    assert!(code == 1 && said.contains("write / as %2F") && !said.contains("hunter2"), "{url}: {said}");
+    said
 }
 
 #[test]

@@ -5,8 +5,8 @@ use std::fs;
 use super::copies::{copy, spend};
 use super::identity::with_state;
 use super::server::Server;
-use super::{Node, balance, block_on, exits, fund, has_fault, says, serves, sql, stores};
-use crate::support::postgres;
+use super::{Node, balance, block_on, exits, fund, has_fault, says, serves, sql, url_on};
+use crate::support::{Backend, postgres};
 
 /// The same node on a copy of its store.
 fn on_copy(node: &Node, name: &str) -> Node {
@@ -50,10 +50,10 @@ fn with_copies<const COUNT: usize>(test: &str, url: Option<&str>) -> (Node, [Nod
     (node, copies)
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_node_that_missed_the_restore_needs_no_operator_and_stops_nobody() {
-    let Some(server) = Server::start("acceptance_missed") else { return };
+    let server = Server::start("acceptance_missed");
     let [node_a, node_b] = Node::pair("acceptance-missed", &server.url()).map(with_state);
     let daemons = [node_a.start(), node_b.start()];
     fund(&daemons[0], "wallet:ann", 100);
@@ -78,38 +78,39 @@ fn a_node_that_missed_the_restore_needs_no_operator_and_stops_nobody() {
     assert_eq!(sql(&server.url(), "SELECT node FROM ledger_acceptances"), ["a"]);
 }
 
+#[tier::each_store]
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
-fn a_ledger_from_before_the_acceptance_is_a_loss_even_if_it_has_as_many_transactions() {
-    for url in stores("acceptance_before") {
-        let (original, [restored, from_before]) = with_copies("acceptance_before", url.as_deref());
-        accept(&restored);
-        serve_once(&restored);
+fn a_ledger_from_before_the_acceptance_is_a_loss_even_if_it_has_as_many_transactions(backend: Backend) {
+    let url = url_on(backend, "acceptance_before");
+    let (original, [restored, from_before]) = with_copies("acceptance_before", url.as_deref());
+    accept(&restored);
+    serve_once(&restored);
 
-        refuses(&from_before);
-        refuses(&original);
-        accept(&from_before);
-        serve_once(&from_before);
-        exits(from_before.run(&["--verify"]), 0, &["accepted loss: at 1 transactions, for node a"]);
-    }
+    refuses(&from_before);
+    refuses(&original);
+    accept(&from_before);
+    serve_once(&from_before);
+    exits(from_before.run(&["--verify"]), 0, &["accepted loss: at 1 transactions, for node a"]);
 }
 
+#[tier::each_store]
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
-fn a_node_that_has_served_one_of_two_accepted_copies_refuses_the_other() {
-    for url in stores("acceptance_two") {
-        let (_, [first, second]) = with_copies("acceptance_two", url.as_deref());
-        accept(&first);
-        accept(&second);
-        serve_once(&first);
+fn a_node_that_has_served_one_of_two_accepted_copies_refuses_the_other(backend: Backend) {
+    let url = url_on(backend, "acceptance_two");
+    let (_, [first, second]) = with_copies("acceptance_two", url.as_deref());
+    accept(&first);
+    accept(&second);
+    serve_once(&first);
 
-        refuses(&second);
-        accept(&second);
-        serve_once(&second);
-        refuses(&first);
-    }
+    refuses(&second);
+    accept(&second);
+    serve_once(&second);
+    refuses(&first);
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn an_accepted_copy_is_a_loss_again_once_the_node_has_gone_on_with_the_original() {
     let (original, [restored]) = with_copies("acceptance_undone", None);
@@ -121,9 +122,10 @@ fn an_accepted_copy_is_a_loss_again_once_the_node_has_gone_on_with_the_original(
     serve_once(&restored);
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn the_position_file_and_the_consent_of_release_0_1_4_keep_their_meaning() {
-    let Some(url) = block_on(postgres("acceptance_released")) else { return };
+    let url = block_on(postgres("acceptance_released"));
     let (_, [consented, accepted]) = with_copies("acceptance_released", Some(&url));
 
     let id = sql(&url, "SELECT lpad(to_hex(id), 16, '0') FROM sealed").remove(0);

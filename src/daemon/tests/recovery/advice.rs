@@ -5,9 +5,9 @@ use std::process::Command;
 
 use serde_json::Value;
 
-use super::{Node, balance, fund, says, sql, stores};
+use super::{Node, balance, fund, says, sql, url_on};
 use crate::failover::patiently;
-use crate::support::{Daemon, eventually};
+use crate::support::{Backend, Daemon, eventually};
 
 fn tip(node: &Daemon) -> u64 {
     node.get("/lease").json()["tip"].as_u64().unwrap_or(0)
@@ -39,64 +39,64 @@ fn copied(node: &Node, told: &str, table: &str) -> usize {
     sql(&node.url, &format!("SELECT 'row' FROM {copy}")).len()
 }
 
+#[tier::each_store]
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
-fn an_altered_row_comes_back_from_a_peer_and_the_money_stays() {
-    for url in stores("advice_peer") {
-        let node = Node::issuing("advice-peer-a", url.as_deref());
-        let a = node.start();
-        let peer = Node::issuing("advice-peer-b", None)
-            .with("CLUSTER__NODE_ID", "b")
-            .with("NETTING__ENABLED", "false")
-            .with("NETTING__NODES", "b");
-        let b = peer.clone().with("CLUSTER__SEED_PEERS", &a.cluster.to_string()).start();
-        fund(&a, "wallet:ann", 100);
-        has_rows(&b, 4);
-        let window = tip(&b);
-        let before = audit(&b, window);
-        assert_eq!(node.run(&["--reset-rows"]).0, 1, "not beside the running node");
-        b.stop();
-        a.stop();
+fn an_altered_row_comes_back_from_a_peer_and_the_money_stays(backend: Backend) {
+    let url = url_on(backend, "advice_peer");
+    let node = Node::issuing("advice-peer-a", url.as_deref());
+    let a = node.start();
+    let peer = Node::issuing("advice-peer-b", None)
+        .with("CLUSTER__NODE_ID", "b")
+        .with("NETTING__ENABLED", "false")
+        .with("NETTING__NODES", "b");
+    let b = peer.clone().with("CLUSTER__SEED_PEERS", &a.cluster.to_string()).start();
+    fund(&a, "wallet:ann", 100);
+    has_rows(&b, 4);
+    let window = tip(&b);
+    let before = audit(&b, window);
+    assert_eq!(node.run(&["--reset-rows"]).0, 1, "not beside the running node");
+    b.stop();
+    a.stop();
 
-        let rows = sql(&node.url, "SELECT origin FROM spine").len();
-        sql(&node.url, "UPDATE spine SET amount = '9.000000000000' WHERE seq = 2");
-        let told = follow_advice(&node);
-        assert_eq!(copied(&node, &told, "spine"), rows);
-        says(&node.run(&["--reset-rows"]).1, &["nothing was changed"]);
+    let rows = sql(&node.url, "SELECT origin FROM spine").len();
+    sql(&node.url, "UPDATE spine SET amount = '9.000000000000' WHERE seq = 2");
+    let told = follow_advice(&node);
+    assert_eq!(copied(&node, &told, "spine"), rows);
+    says(&node.run(&["--reset-rows"]).1, &["nothing was changed"]);
 
-        let a = node.start();
-        assert_eq!(balance(&a, "wallet:ann"), 100);
-        assert!(a.metric("firedrill_issuance_missing_rows") >= 3, "it knows what it lacks");
-        let _b = peer.with("CLUSTER__SEED_PEERS", &a.cluster.to_string()).start();
-        patiently("it has the rows again", || (audit(&a, window) == before).then_some(()));
-        eventually("it is ready", || (a.get("/health/ready").status == 200).then_some(()));
-    }
+    let a = node.start();
+    assert_eq!(balance(&a, "wallet:ann"), 100);
+    assert!(a.metric("firedrill_issuance_missing_rows") >= 3, "it knows what it lacks");
+    let _b = peer.with("CLUSTER__SEED_PEERS", &a.cluster.to_string()).start();
+    patiently("it has the rows again", || (audit(&a, window) == before).then_some(()));
+    eventually("it is ready", || (a.get("/health/ready").status == 200).then_some(()));
 }
 
+#[tier::each_store]
 #[test]
-fn sound_rows_that_no_peer_has_come_back_from_the_copy() {
-    for url in stores("advice_copy") {
-        let node = Node::issuing("advice-copy", url.as_deref());
-        let daemon = node.start();
-        has_rows(&daemon, 4);
-        daemon.stop();
-        let rows = sql(&node.url, "SELECT origin FROM spine").len() as u64;
-        let window = sql(&node.url, "SELECT CAST(MAX(\"window\") AS TEXT) FROM spine")[0].parse().unwrap();
-        sql(&node.url, "INSERT INTO had_peers VALUES (1)");
-        sql(&node.url, "UPDATE spine SET amount = '9.000000000000' WHERE seq = 2");
-        let told = follow_advice(&node);
-        let advice: Vec<&str> = told.split('`').nth(1).unwrap().split(' ').skip(1).collect();
-        for other in ["spine", "accounts", "spine_before_1", "spine_before_1; DROP TABLE spine"] {
-            says(&node.run(&[advice[0], other]).1, &["give the table that --reset-rows", advice[1]]);
-        }
-        says(&node.run(&advice).1, &[&format!("sound rows restored: {}", rows - 2)]);
-        says(&node.run(&advice).1, &["was restored before"]);
-
-        let daemon = node.start();
-        assert_eq!(daemon.metric("firedrill_issuance_missing_rows"), 0);
-        assert_eq!(audit(&daemon, window)[0], rows - 1);
-        patiently("it issues again", || (tip(&daemon) > window).then_some(()));
+fn sound_rows_that_no_peer_has_come_back_from_the_copy(backend: Backend) {
+    let url = url_on(backend, "advice_copy");
+    let node = Node::issuing("advice-copy", url.as_deref());
+    let daemon = node.start();
+    has_rows(&daemon, 4);
+    daemon.stop();
+    let rows = sql(&node.url, "SELECT origin FROM spine").len() as u64;
+    let window = sql(&node.url, "SELECT CAST(MAX(\"window\") AS TEXT) FROM spine")[0].parse().unwrap();
+    sql(&node.url, "INSERT INTO had_peers VALUES (1)");
+    sql(&node.url, "UPDATE spine SET amount = '9.000000000000' WHERE seq = 2");
+    let told = follow_advice(&node);
+    let advice: Vec<&str> = told.split('`').nth(1).unwrap().split(' ').skip(1).collect();
+    for other in ["spine", "accounts", "spine_before_1", "spine_before_1; DROP TABLE spine"] {
+        says(&node.run(&[advice[0], other]).1, &["give the table that --reset-rows", advice[1]]);
     }
+    says(&node.run(&advice).1, &[&format!("sound rows restored: {}", rows - 2)]);
+    says(&node.run(&advice).1, &["was restored before"]);
+
+    let daemon = node.start();
+    assert_eq!(daemon.metric("firedrill_issuance_missing_rows"), 0);
+    assert_eq!(audit(&daemon, window)[0], rows - 1);
+    patiently("it issues again", || (tip(&daemon) > window).then_some(()));
 }
 
 /// A stopped node with so many rows, which takes itself for one of a cluster.
@@ -118,36 +118,35 @@ fn alter_and_reset(node: &Node, seq: u64) -> String {
     follow_advice(node).split('`').nth(1).unwrap().rsplit(' ').next().unwrap().to_owned()
 }
 
+#[tier::each_store]
 #[test]
-fn a_stream_that_is_restored_twice_lacks_nothing() {
-    for url in stores("advice_twice") {
-        let node = with_rows(Node::issuing("advice-twice", url.as_deref()), 5);
-        for seq in [4, 2] {
-            let (code, told) = node.run(&["--restore-rows", &alter_and_reset(&node, seq)]);
-            assert!(code == 0 && !told.contains("still missing"), "{told}");
-        }
-        assert_eq!(node.start().metric("firedrill_issuance_missing_rows"), 0);
+fn a_stream_that_is_restored_twice_lacks_nothing(backend: Backend) {
+    let url = url_on(backend, "advice_twice");
+    let node = with_rows(Node::issuing("advice-twice", url.as_deref()), 5);
+    for seq in [4, 2] {
+        let (code, told) = node.run(&["--restore-rows", &alter_and_reset(&node, seq)]);
+        assert!(code == 0 && !told.contains("still missing"), "{told}");
     }
+    assert_eq!(node.start().metric("firedrill_issuance_missing_rows"), 0);
 }
 
+#[tier::each_store]
 #[test]
-fn a_copy_of_another_secret_is_kept_and_the_advice_restores_it() {
-    for url in stores("advice_secret") {
-        let old =
-            Node::issuing("advice-secret", url.as_deref()).with("STORE__SECRET", "the secret of the store");
-        let old = with_rows(old, 3);
-        let new = old.clone().with("STORE__SECRET", "another secret of the store");
-        let restore = ["--restore-rows", &alter_and_reset(&old, 2)];
-        assert_eq!(new.run(&["--seal"]).0, 0);
-        let (code, why) = new.run(&restore);
-        assert_eq!(code, 1, "{why}");
-        says(&why, &["nothing was changed", "`firedrilld --seal` with the secret of then"]);
-        for (node, command) in [(&old, &["--seal"][..]), (&old, &restore), (&new, &["--seal"])] {
-            let (code, told) = node.run(command);
-            assert!(code == 0 && !told.contains("restored: 0"), "{told}");
-        }
-        assert_eq!(new.start().metric("firedrill_issuance_missing_rows"), 0);
+fn a_copy_of_another_secret_is_kept_and_the_advice_restores_it(backend: Backend) {
+    let url = url_on(backend, "advice_secret");
+    let old = Node::issuing("advice-secret", url.as_deref()).with("STORE__SECRET", "the secret of the store");
+    let old = with_rows(old, 3);
+    let new = old.clone().with("STORE__SECRET", "another secret of the store");
+    let restore = ["--restore-rows", &alter_and_reset(&old, 2)];
+    assert_eq!(new.run(&["--seal"]).0, 0);
+    let (code, why) = new.run(&restore);
+    assert_eq!(code, 1, "{why}");
+    says(&why, &["nothing was changed", "`firedrilld --seal` with the secret of then"]);
+    for (node, command) in [(&old, &["--seal"][..]), (&old, &restore), (&new, &["--seal"])] {
+        let (code, told) = node.run(command);
+        assert!(code == 0 && !told.contains("restored: 0"), "{told}");
     }
+    assert_eq!(new.start().metric("firedrill_issuance_missing_rows"), 0);
 }
 
 #[test]
@@ -184,12 +183,10 @@ fn a_lone_node_keeps_every_sound_row_whatever_was_altered() {
     }
 }
 
+#[tier::needs(sqlite3)]
 #[test]
 fn a_damaged_file_gives_its_money_to_a_new_one() {
     const PAGE: usize = 4096;
-    if Command::new("sqlite3").arg("-version").output().is_err() {
-        return;
-    }
     let mut node = Node::netting("advice-damaged", None);
     let daemon = node.start();
     fund(&daemon, "wallet:ann", 100);
@@ -211,6 +208,7 @@ fn a_damaged_file_gives_its_money_to_a_new_one() {
     assert_eq!(balance(&node.start(), "wallet:ann"), 100);
 }
 
+#[tier::needs(postgres)]
 #[cfg(target_os = "linux")]
 #[test]
 fn a_file_that_was_deleted_under_a_running_node_is_rescued_from_that_node() {

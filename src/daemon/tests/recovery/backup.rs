@@ -11,9 +11,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use serde_json::json;
 
 use super::verify::filled;
-use super::{Node, balance, contents, deposit, exits, sql, stores};
+use super::{Node, balance, contents, deposit, exits, sql, url_on};
 use crate::ledger::pay;
-use crate::support::{eventually, scratch};
+use crate::support::{Backend, eventually, scratch};
 
 #[test]
 fn a_backup_of_a_running_node_is_one_private_file_on_which_a_node_starts() {
@@ -111,36 +111,36 @@ fn a_node_can_start_during_a_backup_which_is_discarded_unless_it_had_locks() {
     exits(during_backup(&node, || pay_and_crash("second")), 0, &[]);
 }
 
+#[tier::each_store]
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
-fn a_store_under_load_passes_and_its_backups_have_every_acknowledged_payment() {
-    for url in stores("backup_load") {
-        let node = Node::issuing("backup-load", url.as_deref()).with("STORE__STATE_FOLDER", ".");
-        let daemon = filled(&node);
-        let acknowledged = AtomicU64::new(0);
+fn a_store_under_load_passes_and_its_backups_have_every_acknowledged_payment(backend: Backend) {
+    let url = url_on(backend, "backup_load");
+    let node = Node::issuing("backup-load", url.as_deref()).with("STORE__STATE_FOLDER", ".");
+    let daemon = filled(&node);
+    let acknowledged = AtomicU64::new(0);
 
-        let check = |round| {
-            exits(node.run(&["--verify"]), 0, &[]);
-            if url.is_none() {
-                let before = acknowledged.load(Ordering::SeqCst);
-                let file = format!("{}/{round}.db", node.dir.display());
-                exits(node.run(&["--backup", &file]), 0, &[]);
+    let check = |round| {
+        exits(node.run(&["--verify"]), 0, &[]);
+        if url.is_none() {
+            let before = acknowledged.load(Ordering::SeqCst);
+            let file = format!("{}/{round}.db", node.dir.display());
+            exits(node.run(&["--backup", &file]), 0, &[]);
 
-                let count = "SELECT CAST(count(*) AS TEXT) FROM movements WHERE scope = 'load'";
-                assert!(sql(&format!("sqlite:{file}"), count)[0].parse::<u64>().unwrap() >= before);
+            let count = "SELECT CAST(count(*) AS TEXT) FROM movements WHERE scope = 'load'";
+            assert!(sql(&format!("sqlite:{file}"), count)[0].parse::<u64>().unwrap() >= before);
+        }
+    };
+
+    std::thread::scope(|scope| {
+        let checks = scope.spawn(|| (0..12).for_each(check));
+        for key in (0..3_000).take_while(|_| !checks.is_finished()) {
+            let payment = json!(pay(&key.to_string(), "external:bank", "wallet:ann", 1));
+            assert_eq!(daemon.post_json("/netting/scopes/load/movements", &payment).status, 200);
+            acknowledged.fetch_add(1, Ordering::SeqCst);
+            if key % 5 == 0 {
+                assert_eq!(daemon.post("/netting/scopes/load/settle").status, 200);
             }
-        };
-
-        std::thread::scope(|scope| {
-            let checks = scope.spawn(|| (0..12).for_each(check));
-            for key in (0..3_000).take_while(|_| !checks.is_finished()) {
-                let payment = json!(pay(&key.to_string(), "external:bank", "wallet:ann", 1));
-                assert_eq!(daemon.post_json("/netting/scopes/load/movements", &payment).status, 200);
-                acknowledged.fetch_add(1, Ordering::SeqCst);
-                if key % 5 == 0 {
-                    assert_eq!(daemon.post("/netting/scopes/load/settle").status, 200);
-                }
-            }
-        });
-    }
+        }
+    });
 }

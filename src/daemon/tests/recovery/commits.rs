@@ -6,10 +6,10 @@ use std::net::TcpStream;
 use serde_json::json;
 
 use super::server::Server;
-use super::{Node, block_on, deposit, exits, in_transaction, serves, sql, stores};
+use super::{Node, block_on, deposit, exits, in_transaction, serves, sql, url_on};
 use crate::failover::patiently;
 use crate::ledger::pay;
-use crate::support::{Daemon, eventually, postgres};
+use crate::support::{Backend, Daemon, eventually, postgres};
 
 fn started(node: &Node) -> Daemon {
     let daemon = node.start();
@@ -41,10 +41,10 @@ fn recovers(node: &Daemon) {
     burst(node, "after");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn health_follows_a_read_only_database() {
-    let Some(url) = block_on(postgres("commits_read_only")) else { return };
+    let url = block_on(postgres("commits_read_only"));
     let server = std::env::var("FIREDRILL_TEST_POSTGRES").unwrap();
     let daemon = started(&Node::issuing("commits-read-only", Some(&url)));
 
@@ -68,10 +68,10 @@ fn health_follows_a_read_only_database() {
     );
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn health_follows_commits_that_wait_for_an_absent_standby() {
-    let Some(server) = Server::start("commits_standby") else { return };
+    let server = Server::start("commits_standby");
     let daemon = started(&Node::netting("commits-standby", Some(&server.url())));
     let wait_for = |standby: &str| {
         sql(&server.url(), &format!("ALTER SYSTEM SET synchronous_standby_names = '{standby}'"));
@@ -84,18 +84,18 @@ fn health_follows_commits_that_wait_for_an_absent_standby() {
     recovers(&daemon);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn health_follows_a_locked_table() {
-    let Some(url) = block_on(postgres("commits_table")) else { return };
+    let url = block_on(postgres("commits_table"));
     let daemon = started(&Node::netting("commits-table", Some(&url)));
 
     in_transaction(&url, "BEGIN; CREATE INDEX ON postings (legs)", || health_becomes(&daemon, 503));
     recovers(&daemon);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn health_follows_a_locked_sqlite_file() {
     let node = Node::netting("commits-file", None);
     let daemon = started(&node);
@@ -104,9 +104,9 @@ fn health_follows_a_locked_sqlite_file() {
     recovers(&daemon);
 }
 
+#[tier::ci]
 #[test]
 #[cfg(target_os = "linux")]
-#[ignore = "runs in .ci/run"]
 fn health_follows_a_full_disk() {
     use rustix::process::{Pid, Resource, Rlimit, prlimit};
 
@@ -138,44 +138,42 @@ fn before_insert(url: &str, table: &str, statements: &str) {
     sql(url, &format!("CREATE TRIGGER trap BEFORE INSERT ON {table} FOR EACH ROW EXECUTE FUNCTION trap()"));
 }
 
+#[tier::each_store]
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
-fn health_follows_payments_that_fail_while_small_writes_succeed() {
-    for url in stores("commits_payments") {
-        let node = Node::netting("commits-payments", url.as_deref());
-        let daemon = started(&node);
+fn health_follows_payments_that_fail_while_small_writes_succeed(backend: Backend) {
+    let url = url_on(backend, "commits_payments");
+    let node = Node::netting("commits-payments", url.as_deref());
+    let daemon = started(&node);
 
-        let repair = if url.is_some() {
-            before_insert(&node.url, "movements", "RAISE 'over quota'");
-            "DROP TRIGGER trap ON movements"
-        } else {
-            sql(
-                &node.url,
-                "CREATE TRIGGER quota BEFORE INSERT ON movements BEGIN SELECT RAISE(ABORT, 'over quota'); END",
-            );
-            "DROP TRIGGER quota"
-        };
-        let movement = json!(pay("refused", "external:bank", "wallet:ann", 1));
-        assert_eq!(daemon.post_json("/netting/scopes/shop/movements", &movement).status, 503);
-        health_becomes(&daemon, 503);
-        daemon.logs("the ledger does not commit writes");
-
-        sql(&node.url, repair);
-        recovers(&daemon);
-
-        // The test payment that has passed has left nothing behind.
-        assert_eq!(
-            sql(&node.url, "SELECT account FROM accounts ORDER BY 1"),
-            ["external:bank", "wallet:ann"]
+    let repair = if url.is_some() {
+        before_insert(&node.url, "movements", "RAISE 'over quota'");
+        "DROP TRIGGER trap ON movements"
+    } else {
+        sql(
+            &node.url,
+            "CREATE TRIGGER quota BEFORE INSERT ON movements BEGIN SELECT RAISE(ABORT, 'over quota'); END",
         );
-        assert_eq!(sql(&node.url, "SELECT scope FROM sessions"), ["shop"]);
-        exits(node.run(&["--verify"]), 0, &["movements: 0"]);
-    }
+        "DROP TRIGGER quota"
+    };
+    let movement = json!(pay("refused", "external:bank", "wallet:ann", 1));
+    assert_eq!(daemon.post_json("/netting/scopes/shop/movements", &movement).status, 503);
+    health_becomes(&daemon, 503);
+    daemon.logs("the ledger does not commit writes");
+
+    sql(&node.url, repair);
+    recovers(&daemon);
+
+    // The test payment that has passed has left nothing behind.
+    assert_eq!(sql(&node.url, "SELECT account FROM accounts ORDER BY 1"), ["external:bank", "wallet:ann"]);
+    assert_eq!(sql(&node.url, "SELECT scope FROM sessions"), ["shop"]);
+    exits(node.run(&["--verify"]), 0, &["movements: 0"]);
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn a_payment_that_loses_its_connection_does_not_take_the_node_out_of_service() {
-    let Some(url) = block_on(postgres("commits_blip")) else { return };
+    let url = block_on(postgres("commits_blip"));
     let daemon = started(&Node::netting("commits-blip", Some(&url)));
 
     // A rollback does not undo `nextval`, so the sequence counts the test payments.
@@ -192,10 +190,10 @@ fn a_payment_that_loses_its_connection_does_not_take_the_node_out_of_service() {
     health_becomes(&daemon, 200);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_server_ends_the_transaction_of_a_node_that_freezes_while_it_reads() {
-    let Some(url) = block_on(postgres("commits_frozen")) else { return };
+    let url = block_on(postgres("commits_frozen"));
     let daemon = started(&Node::netting("commits-frozen", Some(&url)));
     let waits_for = |event: &str| {
         sql(&url, &format!("SELECT pid::TEXT FROM pg_stat_activity WHERE datname = current_database() AND wait_event = '{event}'")).pop()
@@ -225,10 +223,10 @@ fn the_server_ends_the_transaction_of_a_node_that_freezes_while_it_reads() {
     });
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_shutdown_stops_settling_at_its_configured_limit() {
-    let Some(url) = block_on(postgres("commits_limit")) else { return };
+    let url = block_on(postgres("commits_limit"));
     let node = Node::netting("commits-limit", Some(&url)).with("NETTING__SHUTDOWN_SETTLE_MAX_MS", "1000");
     let mut daemon = node.start();
     for scope in 0..20 {
@@ -243,11 +241,11 @@ fn a_shutdown_stops_settling_at_its_configured_limit() {
     assert!(!sql(&url, "SELECT id FROM sessions WHERE phase <> 'settled'").is_empty());
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn payments_share_the_connections_that_the_server_or_the_setting_allows() {
     const NAME: &str = "commits_few";
-    let Some(url) = block_on(postgres(NAME)) else { return };
+    let url = block_on(postgres(NAME));
     sql(&url, &format!("DO $$ BEGIN CREATE ROLE {NAME} LOGIN; EXCEPTION WHEN duplicate_object THEN END $$"));
     sql(&url, &format!("ALTER DATABASE {NAME} OWNER TO {NAME}"));
     let node =

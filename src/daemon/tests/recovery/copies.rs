@@ -23,15 +23,16 @@ fn client(node: &Node, program: &str, args: &[&str]) {
 
 /// Dumps the node's database into a new one, and returns the URL of that.
 pub(super) fn copy(node: &Node, name: &str) -> String {
-    let url = block_on(postgres(name)).unwrap();
+    let url = block_on(postgres(name));
     client(node, "pg_dump", &["--format=custom", "--file=dump"]);
     client(&node.at(&url), "pg_restore", &["--single-transaction", "dump"]);
     url
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn the_rollout_of_a_complete_copy_pauses_netting_and_loses_nothing() {
-    let Some(url) = block_on(postgres("copies_whole")) else { return };
+    let url = block_on(postgres("copies_whole"));
     let [node_a, node_b] = Node::pair("copies-whole", &url);
     let a = node_a.start();
     let b = node_b.start();
@@ -52,16 +53,17 @@ fn the_rollout_of_a_complete_copy_pauses_netting_and_loses_nothing() {
     assert_eq!([spend(&a, "wallet:bob"), spend(&b, "wallet:cy")], [200, 402]);
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn money_that_was_spent_after_a_copy_was_made_is_not_spent_again() {
-    let Some(server) = Server::start("copies_old") else { return };
+    let server = Server::start("copies_old");
     let [node_a, node_b] = Node::pair("copies-old", &server.url());
     let mut a = node_a.start();
     let mut b = node_b.start();
     fund(&a, "wallet:ann", 100);
 
     let dump = copy(&node_a, "copies_old_dump");
-    let empty = block_on(postgres("copies_old_empty")).unwrap();
+    let empty = block_on(postgres("copies_old_empty"));
     server.make_snapshot();
     assert_eq!(spend(&b, "wallet:cy"), 200);
 
@@ -89,9 +91,10 @@ fn money_that_was_spent_after_a_copy_was_made_is_not_spent_again() {
     assert_eq!([spend(&a, "wallet:bob"), spend(&b, "wallet:cy")], [200, 402]);
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn a_database_that_is_replaced_under_a_running_node_is_refused_until_the_node_restarts() {
-    let Some(url) = block_on(postgres("copies_in_place")) else { return };
+    let url = block_on(postgres("copies_in_place"));
     let node = Node::netting("copies-in-place", Some(&url));
     let daemon = node.start();
     fund(&daemon, "wallet:ann", 100);
@@ -109,6 +112,7 @@ fn a_database_that_is_replaced_under_a_running_node_is_refused_until_the_node_re
     has_fault(&daemon, "ledger_replaced");
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn another_sqlite_ledger_in_the_place_of_the_right_one_is_refused() {
     let [own, other] = ["copies-own-file", "copies-other-file"].map(|test| Node::netting(test, None));
@@ -137,9 +141,10 @@ fn another_sqlite_ledger_in_the_place_of_the_right_one_is_refused() {
     }
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn the_ledger_is_found_in_its_schema_whatever_becomes_of_the_search_path() {
-    let Some(url) = block_on(postgres("copies_schema")) else { return };
+    let url = block_on(postgres("copies_schema"));
     let node = Node::netting("copies-schema", Some(&url));
     let ledgers = || sql(&url, "SELECT schemaname::TEXT FROM pg_tables WHERE tablename = 'accounts'").len();
     fund(&node.start(), "wallet:ann", 100);
@@ -155,9 +160,10 @@ fn the_ledger_is_found_in_its_schema_whatever_becomes_of_the_search_path() {
     }
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn an_empty_ledger_never_hides_the_real_one_and_the_operator_chooses_between_two_with_money() {
-    let Some(url) = block_on(postgres("copies_two_schemas")) else { return };
+    let url = block_on(postgres("copies_two_schemas"));
     let node = Node::netting("copies-two-schemas", Some(&url));
     fund(&node.start(), "wallet:ann", 100);
 
@@ -174,9 +180,10 @@ fn an_empty_ledger_never_hides_the_real_one_and_the_operator_chooses_between_two
     assert_eq!(balance(&node.start(), "wallet:ann"), 100);
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn the_ledger_with_money_is_chosen_even_if_the_empty_one_is_older() {
-    let Some(url) = block_on(postgres("copies_older_empty")) else { return };
+    let url = block_on(postgres("copies_older_empty"));
     let node = Node::netting("copies-older-empty", Some(&url));
     node.start().stop();
 
@@ -188,9 +195,10 @@ fn the_ledger_with_money_is_chosen_even_if_the_empty_one_is_older() {
     assert_eq!(balance(&node.start(), "wallet:ann"), 100);
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn a_joining_node_that_lists_only_itself_hears_its_seeds_before_it_serves_a_copy() {
-    let Some(url) = block_on(postgres("copies_joining")) else { return };
+    let url = block_on(postgres("copies_joining"));
     let node_a = Node::netting("copies-joining-a", Some(&url));
     let a = node_a.start();
     fund(&a, "wallet:ann", 100);
@@ -215,9 +223,10 @@ fn a_joining_node_that_lists_only_itself_hears_its_seeds_before_it_serves_a_copy
     serves(&a);
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn a_new_node_on_a_complete_copy_stops_nobody_else() {
-    let Some(url) = block_on(postgres("copies_complete")) else { return };
+    let url = block_on(postgres("copies_complete"));
     let [node_a, node_b] = Node::pair("copies-complete", &url);
     let [a, b] = [&node_a, &node_b].map(Node::start);
     serves(&b);
@@ -235,10 +244,10 @@ fn a_new_node_on_a_complete_copy_stops_nobody_else() {
     assert_eq!(spend(&d, "wallet:cy"), 503);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_new_node_whose_seeds_ignore_it_does_not_serve_a_copy() {
-    let Some(url) = block_on(postgres("copies_ignored")) else { return };
+    let url = block_on(postgres("copies_ignored"));
     let node_a = Node::netting("copies-ignored-a", Some(&url));
     let a = node_a.start();
     fund(&a, "wallet:ann", 100);

@@ -4,10 +4,10 @@ use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::netting::movement::MINOR_MAX;
 use serde_json::json;
 
-use super::{Node, balance, block_on, fund, has_fault, serves, sql, stores};
+use super::{Node, balance, block_on, fund, has_fault, serves, sql, url_on};
 use crate::failover::patiently;
 use crate::ledger::pay;
-use crate::support::{Daemon, eventually, postgres};
+use crate::support::{Backend, Daemon, eventually, postgres};
 
 /// Credits lag behind the tip by this many windows.
 const SILENCE: u64 = 4;
@@ -42,28 +42,28 @@ fn credit_rows(node: &Node, count: u64) -> u64 {
     credited
 }
 
+#[tier::each_store]
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
-fn a_lone_node_with_a_new_id_says_why_credits_stop_and_goes_on_under_its_old_id() {
-    for url in stores("credits_renamed") {
-        let node = crediting(Node::netting("credits-renamed", url.as_deref()));
-        credit_rows(&node, SILENCE + 1);
+fn a_lone_node_with_a_new_id_says_why_credits_stop_and_goes_on_under_its_old_id(backend: Backend) {
+    let url = url_on(backend, "credits_renamed");
+    let node = crediting(Node::netting("credits-renamed", url.as_deref()));
+    credit_rows(&node, SILENCE + 1);
 
-        let keys = ["CLUSTER__NODE_ID", "ISSUANCE__ISSUER", "NETTING__NODES"];
-        let renamed = keys.into_iter().fold(node.clone(), |node, key| node.with(key, "new")).start();
-        has_fault(&renamed, "issuer_gone");
-        let held = rows(&renamed);
-        assert!(held > SILENCE);
-        renamed.stop();
+    let keys = ["CLUSTER__NODE_ID", "ISSUANCE__ISSUER", "NETTING__NODES"];
+    let renamed = keys.into_iter().fold(node.clone(), |node, key| node.with(key, "new")).start();
+    has_fault(&renamed, "issuer_gone");
+    let held = rows(&renamed);
+    assert!(held > SILENCE);
+    renamed.stop();
 
-        credit_rows(&node, held + 2);
-    }
+    credit_rows(&node, held + 2);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn nodes_that_all_have_new_ids_go_on_from_the_rows_of_the_former_one() {
-    let Some(url) = block_on(postgres("credits_replaced")) else { return };
+    let url = block_on(postgres("credits_replaced"));
     let keys = ["CLUSTER__NODE_ID", "ISSUANCE__ISSUER", "NETTING__NODES"];
     let former = crediting(Node::netting("credits-former", Some(&url)));
     let credited =
@@ -79,8 +79,8 @@ fn nodes_that_all_have_new_ids_go_on_from_the_rows_of_the_former_one() {
     eventually("more credits", || (treasury(&a, "ZEQ") > credited).then_some(()));
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn lost_rows_that_were_credited_are_reported_while_payments_go_on() {
     let node = crediting(Node::netting("credits-ahead", None));
     credit_rows(&node.clone().with("ISSUANCE__RATE", "1000"), SILENCE + 1);
@@ -93,30 +93,30 @@ fn lost_rows_that_were_credited_are_reported_while_payments_go_on() {
     serves(&node.with("NETTING__CREDIT__ACCOUNT", "").with("NETTING__CREDIT__CURRENCY", "").start());
 }
 
+#[tier::each_store]
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
-fn a_new_currency_takes_over_from_an_exhausted_one_and_no_window_is_credited_twice() {
-    for url in stores("credits_exhausted") {
-        let old = crediting(Node::netting("credits-exhausted", url.as_deref()))
-            .with("NETTING__CREDIT__PLACES", "12");
-        let new = old.clone().with("NETTING__CREDIT__CURRENCY", "ZEQ2").with("NETTING__CREDIT__PLACES", "2");
-        credit_rows(&old, SILENCE + 1);
+fn a_new_currency_takes_over_from_an_exhausted_one_and_no_window_is_credited_twice(backend: Backend) {
+    let url = url_on(backend, "credits_exhausted");
+    let old =
+        crediting(Node::netting("credits-exhausted", url.as_deref())).with("NETTING__CREDIT__PLACES", "12");
+    let new = old.clone().with("NETTING__CREDIT__CURRENCY", "ZEQ2").with("NETTING__CREDIT__PLACES", "2");
+    credit_rows(&old, SILENCE + 1);
 
-        let daemon = old.with("ISSUANCE__RATE", "10000000").start();
-        has_fault(&daemon, "currency_exhausted");
-        daemon.stop();
+    let daemon = old.with("ISSUANCE__RATE", "10000000").start();
+    has_fault(&daemon, "currency_exhausted");
+    daemon.stop();
 
-        let tip = sql(&new.url, "SELECT CAST(MAX(\"window\") AS TEXT) FROM spine")[0].parse::<u64>().unwrap();
-        let daemon = new.start();
-        let cents = eventually("a credit", || Some(treasury(&daemon, "ZEQ2")).filter(|cents| *cents > 0));
-        serves(&daemon);
+    let tip = sql(&new.url, "SELECT CAST(MAX(\"window\") AS TEXT) FROM spine")[0].parse::<u64>().unwrap();
+    let daemon = new.start();
+    let cents = eventually("a credit", || Some(treasury(&daemon, "ZEQ2")).filter(|cents| *cents > 0));
+    serves(&daemon);
 
-        let audit = daemon.get(&format!("/audit?window={}", tip - SILENCE)).json();
-        let supply = audit["supply"].as_str().unwrap().parse::<Decimal>().unwrap().units();
-        let cent = 10_u128.pow(10);
-        let credited = u128::from(treasury(&daemon, "ZEQ")) + u128::from(cents) * cent;
-        assert!(credited <= supply && supply - credited < 2 * cent, "{credited} of {supply}");
-    }
+    let audit = daemon.get(&format!("/audit?window={}", tip - SILENCE)).json();
+    let supply = audit["supply"].as_str().unwrap().parse::<Decimal>().unwrap().units();
+    let cent = 10_u128.pow(10);
+    let credited = u128::from(treasury(&daemon, "ZEQ")) + u128::from(cents) * cent;
+    assert!(credited <= supply && supply - credited < 2 * cent, "{credited} of {supply}");
 }
 
 /// Starts a node whose treasury cannot hold another cent, and waits until it says so.
@@ -143,8 +143,8 @@ fn with_full_treasury(test: &str) -> (Node, Daemon) {
     (node, daemon)
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn credits_to_a_full_account_go_on_without_a_restart_once_money_is_transferred_out() {
     let (_, daemon) = with_full_treasury("credits-full-transfer");
 
@@ -155,8 +155,8 @@ fn credits_to_a_full_account_go_on_without_a_restart_once_money_is_transferred_o
     assert!(treasury(&daemon, "EUR") > (i64::MAX - MINOR_MAX).cast_unsigned());
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn credits_to_a_full_account_go_on_in_another_account() {
     let (node, daemon) = with_full_treasury("credits-full-other");
     daemon.stop();

@@ -183,8 +183,8 @@ impl Operator {
 }
 
 /// `FIREDRILL_TEST_ACCIDENTS=FROM..TO` names other seeds.
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn no_accident_with_its_files_makes_a_node_damage_an_intact_ledger() {
     let seeds = std::env::var("FIREDRILL_TEST_ACCIDENTS").unwrap_or_else(|_| "0..8".to_owned());
     let (from, to) = seeds.split_once("..").unwrap();
@@ -253,6 +253,7 @@ fn the_log_of_an_earlier_release_is_applied_only_to_its_own_ledger() {
     assert_eq!(sql(&node.url, "SELECT note FROM latest"), ["kept"]);
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn the_rollback_journal_of_a_new_database_does_not_empty_a_ledger() {
     let node = Node::netting("files-journal", None);
@@ -269,6 +270,7 @@ fn the_rollback_journal_of_a_new_database_does_not_empty_a_ledger() {
     assert!(Files::read(&node.dir, "node.db") == before);
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn a_running_node_leaves_an_older_copy_of_its_file_and_log_intact() {
     let node = Node::netting("files-live-pair", None);

@@ -4,8 +4,8 @@ use std::fs;
 
 use super::copies::{copy, spend};
 use super::server::Server;
-use super::{Node, balance, block_on, fund, has_fault, says, serves, sql, stores};
-use crate::support::{Daemon, postgres};
+use super::{Node, balance, block_on, fund, has_fault, says, serves, sql, url_on};
+use crate::support::{Backend, Daemon, postgres};
 
 const LOST: &str = "firedrill_store_lost_transactions_total";
 
@@ -18,34 +18,36 @@ pub(super) fn with_state(node: Node) -> Node {
     node.with("STORE__STATE_FOLDER", "state")
 }
 
+#[tier::each_store]
 #[test]
-fn a_pinned_node_neither_creates_nor_serves_another_ledger() {
-    for (url, other_url) in stores("identity_pinned").into_iter().zip(stores("identity_other")) {
-        let node = Node::issuing("identity-pinned", url.as_deref());
-        let daemon = node.start();
-        fund(&daemon, "wallet:ann", 100);
-        let id = ledger_id(&daemon);
-        daemon.logs(&id);
-        drop(daemon);
+fn a_pinned_node_neither_creates_nor_serves_another_ledger(backend: Backend) {
+    let url = url_on(backend, "identity_pinned");
+    let other_url = url_on(backend, "identity_other");
+    let node = Node::issuing("identity-pinned", url.as_deref());
+    let daemon = node.start();
+    fund(&daemon, "wallet:ann", 100);
+    let id = ledger_id(&daemon);
+    daemon.logs(&id);
+    drop(daemon);
 
-        let pinned = node.with("STORE__LEDGER_ID", &id);
-        let other = Node::netting("identity-other", other_url.as_deref());
-        says(&pinned.at(&other.url).refusal(), &["has no ledger", &id]);
-        for command in ["--seal", "--repair", "--reset-rows", "--remove-future-rows"] {
-            says(&pinned.at(&other.url).run(&[command]).1, &["has no ledger"]);
-        }
-        assert_eq!(fs::read_dir(&other.dir).unwrap().count(), 0);
-        if let Some(url) = other_url {
-            assert_eq!(sql(&url, "SELECT relname::TEXT FROM pg_stat_user_tables"), [""; 0]);
-        }
-
-        let other_id = ledger_id(&other.start());
-        says(&pinned.at(&other.url).refusal(), &[&other_id, &id]);
-        says(&pinned.at("sqlite::memory:").refusal(), &["in memory"]);
-        assert_eq!(balance(&pinned.start(), "wallet:ann"), 100);
+    let pinned = node.with("STORE__LEDGER_ID", &id);
+    let other = Node::netting("identity-other", other_url.as_deref());
+    says(&pinned.at(&other.url).refusal(), &["has no ledger", &id]);
+    for command in ["--seal", "--repair", "--reset-rows", "--remove-future-rows"] {
+        says(&pinned.at(&other.url).run(&[command]).1, &["has no ledger"]);
     }
+    assert_eq!(fs::read_dir(&other.dir).unwrap().count(), 0);
+    if let Some(url) = other_url {
+        assert_eq!(sql(&url, "SELECT relname::TEXT FROM pg_stat_user_tables"), [""; 0]);
+    }
+
+    let other_id = ledger_id(&other.start());
+    says(&pinned.at(&other.url).refusal(), &[&other_id, &id]);
+    says(&pinned.at("sqlite::memory:").refusal(), &["in memory"]);
+    assert_eq!(balance(&pinned.start(), "wallet:ann"), 100);
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn a_file_without_its_log_is_refused_until_the_log_is_back_or_the_loss_is_accepted() {
     let node = with_state(Node::netting("identity-log", None));
@@ -104,9 +106,10 @@ fn a_state_folder_that_cannot_protect_the_ledger_is_reported() {
     says(&node.refusal(), &["a.position", "damaged"]);
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn a_lone_node_with_a_state_folder_refuses_a_dump_until_that_loss_is_accepted() {
-    let Some(url) = block_on(postgres("identity_dump")) else { return };
+    let url = block_on(postgres("identity_dump"));
     let node = with_state(Node::netting("identity-dump", Some(&url)));
     let daemon = node.start();
     fund(&daemon, "wallet:ann", 100);
@@ -130,10 +133,10 @@ fn a_lone_node_with_a_state_folder_refuses_a_dump_until_that_loss_is_accepted() 
     assert_eq!(daemon.metric(LOST), 1);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn nodes_with_state_folders_leave_a_lossy_standby_untouched_until_the_loss_is_accepted() {
-    let Some(server) = Server::start("identity_standby") else { return };
+    let server = Server::start("identity_standby");
     let nodes = Node::pair("identity-standby", &server.url()).map(with_state);
     let daemons = nodes.each_ref().map(Node::start);
     fund(&daemons[0], "wallet:ann", 100);
@@ -159,9 +162,10 @@ fn nodes_with_state_folders_leave_a_lossy_standby_untouched_until_the_loss_is_ac
     assert!(daemons.iter().all(|daemon| daemon.metric(LOST) > 0));
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn a_node_with_an_archive_folder_reports_a_restored_dump_once_and_serves_it() {
-    let Some(url) = block_on(postgres("identity_archive")) else { return };
+    let url = block_on(postgres("identity_archive"));
     let node = Node::netting("identity-archive", Some(&url))
         .with("NETTING__ARCHIVE__AFTER_DAYS", "1")
         .with("NETTING__ARCHIVE__FOLDER", ".");
@@ -179,11 +183,11 @@ fn a_node_with_an_archive_folder_reports_a_restored_dump_once_and_serves_it() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_node_that_has_served_an_empty_database_gives_way_to_a_funded_peer() {
-    let Some(url) = block_on(postgres("identity_funded")) else { return };
-    let empty = block_on(postgres("identity_stray")).unwrap();
+    let url = block_on(postgres("identity_funded"));
+    let empty = block_on(postgres("identity_stray"));
     let [node_a, node_b] = Node::pair("identity-stray", &url);
     let a = node_a.start();
     fund(&a, "wallet:ann", 100);
@@ -199,25 +203,25 @@ fn a_node_that_has_served_an_empty_database_gives_way_to_a_funded_peer() {
     assert!(!a.log().contains("peers_differ"));
 }
 
+#[tier::each_store]
 #[test]
-fn new_payments_do_not_hide_that_the_tables_went_backwards_under_a_running_node() {
-    for url in stores("identity_hidden") {
-        let node = with_state(Node::netting("identity-hidden", url.as_deref()));
-        let daemon = node.start();
-        fund(&daemon, "wallet:ann", 100);
-        fund(&daemon, "wallet:dan", 1);
+fn new_payments_do_not_hide_that_the_tables_went_backwards_under_a_running_node(backend: Backend) {
+    let url = url_on(backend, "identity_hidden");
+    let node = with_state(Node::netting("identity-hidden", url.as_deref()));
+    let daemon = node.start();
+    fund(&daemon, "wallet:ann", 100);
+    fund(&daemon, "wallet:dan", 1);
 
-        // As `.restore` in sqlite3 does, this changes the file through an ordinary transaction.
-        sql(&node.url, "UPDATE ledger_writes SET writes = 1");
-        assert_eq!(spend(&daemon, "wallet:bob"), 503);
-        has_fault(&daemon, "loss_not_accepted");
-    }
+    // As `.restore` in sqlite3 does, this changes the file through an ordinary transaction.
+    sql(&node.url, "UPDATE ledger_writes SET writes = 1");
+    assert_eq!(spend(&daemon, "wallet:bob"), 503);
+    has_fault(&daemon, "loss_not_accepted");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_node_with_a_state_folder_refuses_a_loss_that_only_its_peer_has_seen() {
-    let Some(url) = block_on(postgres("identity_peer")) else { return };
+    let url = block_on(postgres("identity_peer"));
     let [node_a, node_b] = Node::pair("identity-peer", &url).map(with_state);
     let a = node_a.start();
     fund(&a, "wallet:ann", 100);

@@ -12,11 +12,11 @@ use crate::support::postgres;
 
 const LOCK: &str = "BEGIN; SELECT FROM accounts WHERE account LIKE 'wallet:locked%' FOR UPDATE";
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn locked_wallets_hold_up_neither_other_payments_from_the_same_bank_nor_health() {
     const CALLERS: u32 = 60;
-    let Some(url) = block_on(postgres("locks_transfers")) else { return };
+    let url = block_on(postgres("locks_transfers"));
     let daemon = &Node::netting("locks-transfers", Some(&url)).start();
     let wallet = |caller: u32| format!("wallet:locked-{}", caller % 12);
     (0..12).for_each(|caller| fund(daemon, &wallet(caller), 100));
@@ -50,10 +50,10 @@ fn locked_wallets_hold_up_neither_other_payments_from_the_same_bank_nor_health()
     assert_eq!(balance(daemon, &wallet(0)), 101);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_locked_wallet_leaves_only_its_own_movements_and_the_rest_of_their_batch_undecided() {
-    let Some(url) = block_on(postgres("locks_movements")) else { return };
+    let url = block_on(postgres("locks_movements"));
     let daemon = Node::netting("locks-movements", Some(&url)).start();
     fund(&daemon, "wallet:locked", 100);
     fund(&daemon, "wallet:ann", 100);
@@ -79,9 +79,10 @@ fn a_locked_wallet_leaves_only_its_own_movements_and_the_rest_of_their_batch_und
     assert_eq!([balance(&daemon, "wallet:locked"), balance(&daemon, "wallet:bob")], [40, 61]);
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn a_payment_outwaits_a_short_lock() {
-    let Some(url) = block_on(postgres("locks_short")) else { return };
+    let url = block_on(postgres("locks_short"));
     let daemon = &Node::netting("locks-short", Some(&url)).start();
     fund(daemon, "wallet:locked", 100);
 

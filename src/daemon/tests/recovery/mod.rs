@@ -28,7 +28,7 @@ use sqlx::{AssertSqlSafe, Connection as _};
 
 use crate::failover::patiently;
 use crate::ledger::pay;
-use crate::support::{Daemon, cluster_env, free_addr, postgres, run, scratch};
+use crate::support::{Backend, Daemon, cluster_env, free_addr, postgres, run, scratch};
 
 /// The configuration of a node, and its folder, which stays between starts.
 #[derive(Clone)]
@@ -142,9 +142,9 @@ pub(crate) fn sql(url: &str, statement: &str) -> Vec<String> {
     })
 }
 
-/// For [`Node::netting`]: a file, and a PostgreSQL if there is one.
-fn stores(database: &str) -> Vec<Option<String>> {
-    std::iter::once(None).chain(block_on(postgres(database)).map(Some)).collect()
+/// For [`Node::netting`], which makes a file if it gets no URL.
+fn url_on(backend: Backend, database: &str) -> Option<String> {
+    (backend == Backend::Postgres).then(|| block_on(postgres(database)))
 }
 
 pub(crate) fn fund(node: &Daemon, wallet: &str, minor: i64) {

@@ -4,9 +4,9 @@ use std::fs;
 
 use serde_json::{Value, json};
 
-use super::{Node, balance, block_on, fund, says, sql, stores};
+use super::{Node, balance, block_on, fund, says, sql, url_on};
 use crate::ledger::pay;
-use crate::support::{Daemon, eventually, postgres};
+use crate::support::{Backend, Daemon, eventually, postgres};
 
 fn health(node: &Daemon) -> Value {
     node.get("/health").json()["components"]["netting"]["details"].clone()
@@ -36,26 +36,27 @@ fn a_node_without_netting_is_not_ready_for_it_and_tells_its_version() {
     assert_eq!(node.metric(concat!("firedrill_build_info{version=\"", env!("CARGO_PKG_VERSION"), "\"}")), 1);
 }
 
+#[tier::each_store]
 #[test]
-fn a_frozen_account_is_found_without_any_caller_and_thaws_with_a_reconcile() {
-    for url in stores("readiness_frozen") {
-        let node = Node::netting("readiness-frozen", url.as_deref());
-        let daemon = node.start();
-        fund(&daemon, "wallet:ann", 100);
-        becomes_ready(&daemon);
-        sql(&node.url, "UPDATE accounts SET minor = 999 WHERE account = 'wallet:ann'");
-        becomes_unready(&daemon, "frozen");
-        assert_eq!(daemon.metric("firedrill_netting_frozen_accounts"), 1);
-        assert_eq!(daemon.get("/health/commit").status, 200, "the load balancer keeps the node");
-        assert!(!daemon.get("/health").body.contains("wallet:ann"), "health needs no token");
-        assert_eq!(daemon.post("/netting/reconcile").status, 200);
-        becomes_ready(&daemon);
-    }
+fn a_frozen_account_is_found_without_any_caller_and_thaws_with_a_reconcile(backend: Backend) {
+    let url = url_on(backend, "readiness_frozen");
+    let node = Node::netting("readiness-frozen", url.as_deref());
+    let daemon = node.start();
+    fund(&daemon, "wallet:ann", 100);
+    becomes_ready(&daemon);
+    sql(&node.url, "UPDATE accounts SET minor = 999 WHERE account = 'wallet:ann'");
+    becomes_unready(&daemon, "frozen");
+    assert_eq!(daemon.metric("firedrill_netting_frozen_accounts"), 1);
+    assert_eq!(daemon.get("/health/commit").status, 200, "the load balancer keeps the node");
+    assert!(!daemon.get("/health").body.contains("wallet:ann"), "health needs no token");
+    assert_eq!(daemon.post("/netting/reconcile").status, 200);
+    becomes_ready(&daemon);
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn a_database_that_is_away_takes_only_netting_out_of_service() {
-    let Some(url) = block_on(postgres("readiness_away")) else { return };
+    let url = block_on(postgres("readiness_away"));
     let server = std::env::var("FIREDRILL_TEST_POSTGRES").unwrap();
     let daemon = Node::issuing("readiness-away", Some(&url)).start();
     becomes_ready(&daemon);
@@ -71,8 +72,8 @@ fn a_database_that_is_away_takes_only_netting_out_of_service() {
     becomes_ready(&daemon);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_new_file_in_the_place_of_one_with_money_is_reported_until_that_is_back_or_given_up() {
     let node = Node::netting("readiness-moved", None);
     let (file, away) = (node.dir.join("node.db"), node.dir.join("away.db"));
@@ -115,33 +116,33 @@ fn a_new_file_in_the_place_of_one_with_money_is_reported_until_that_is_back_or_g
     becomes_ready(&daemon);
 }
 
+#[tier::each_store]
 #[test]
-fn a_ledger_that_is_emptied_under_a_running_node_is_reported() {
-    for url in stores("readiness_emptied") {
-        let node = Node::netting("readiness-emptied", url.as_deref());
-        fund(&node.start(), "wallet:ann", 100);
-        let daemon = node.start();
-        becomes_ready(&daemon);
-        sql(&node.url, "DELETE FROM accounts");
-        becomes_unready(&daemon, "not the ledger that had the money");
-    }
+fn a_ledger_that_is_emptied_under_a_running_node_is_reported(backend: Backend) {
+    let url = url_on(backend, "readiness_emptied");
+    let node = Node::netting("readiness-emptied", url.as_deref());
+    fund(&node.start(), "wallet:ann", 100);
+    let daemon = node.start();
+    becomes_ready(&daemon);
+    sql(&node.url, "DELETE FROM accounts");
+    becomes_unready(&daemon, "not the ledger that had the money");
 }
 
+#[tier::each_store]
 #[test]
-fn archive_files_of_this_node_show_that_an_empty_ledger_is_the_wrong_one() {
-    for url in stores("readiness_files") {
-        let node = Node::netting("readiness-files", url.as_deref())
-            .with("NETTING__ARCHIVE__AFTER_DAYS", "1")
-            .with("NETTING__ARCHIVE__FOLDER", ".");
-        for name in ["ledger-a-17.jsonl.gz", "ledger-a-1-17.jsonl"] {
-            fs::write(node.dir.join(name), "").unwrap();
-        }
-        says(&node.refusal(), &["has no ledger", "netting.archive.folder has files of this node"]);
-
-        node.clone().with("NETTING__ARCHIVE__FOLDER", "elsewhere").start().stop();
-        let daemon = node.start();
-        becomes_unready(&daemon, "not the ledger that had the money");
-        fs::remove_file(node.dir.join("ledger-a-17.jsonl.gz")).unwrap();
-        becomes_ready(&daemon);
+fn archive_files_of_this_node_show_that_an_empty_ledger_is_the_wrong_one(backend: Backend) {
+    let url = url_on(backend, "readiness_files");
+    let node = Node::netting("readiness-files", url.as_deref())
+        .with("NETTING__ARCHIVE__AFTER_DAYS", "1")
+        .with("NETTING__ARCHIVE__FOLDER", ".");
+    for name in ["ledger-a-17.jsonl.gz", "ledger-a-1-17.jsonl"] {
+        fs::write(node.dir.join(name), "").unwrap();
     }
+    says(&node.refusal(), &["has no ledger", "netting.archive.folder has files of this node"]);
+
+    node.clone().with("NETTING__ARCHIVE__FOLDER", "elsewhere").start().stop();
+    let daemon = node.start();
+    becomes_unready(&daemon, "not the ledger that had the money");
+    fs::remove_file(node.dir.join("ledger-a-17.jsonl.gz")).unwrap();
+    becomes_ready(&daemon);
 }

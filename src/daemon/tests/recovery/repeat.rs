@@ -133,14 +133,14 @@ fn recovers_from_every_backup(test: &str, payments: &[Payment]) {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_movement_whose_reservation_was_paid_out_and_refilled_is_paid() {
     recovers_from_every_backup("repeat-refilled", &[DEPOSIT, PURCHASE, PAYOUT, DEPOSIT]);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_rejected_movement_and_a_refused_transfer_stay_unpaid() {
     let partial_payout = Payment { minor: 60, ..PAYOUT };
     recovers_from_every_backup("repeat-rejected", &[DEPOSIT, PURCHASE, partial_payout, PAYOUT]);

@@ -6,9 +6,10 @@ use super::{Node, block_on, sql};
 use crate::failover::patiently;
 use crate::support::postgres;
 
+#[tier::needs(postgres)]
 #[test]
 fn a_running_node_neither_aborts_a_restore_nor_writes_to_the_restored_rows() {
-    let Some(url) = block_on(postgres("restore_rows")) else { return };
+    let url = block_on(postgres("restore_rows"));
     let server = std::env::var("FIREDRILL_TEST_POSTGRES").unwrap();
     let node = Node::issuing("restore-rows", Some(&url)).with("NETTING__ENABLED", "false");
     let tool = |name: &str, args: &[&str]| {

@@ -19,9 +19,9 @@ pub(super) struct Server {
 }
 
 impl Server {
-    /// Starts a primary from the programs of the server that the other tests use; none if there is no such server.
-    pub(super) fn start(name: &str) -> Option<Self> {
-        let shared = block_on(postgres(name))?;
+    /// Starts a primary from the programs of the server that the other tests use.
+    pub(super) fn start(name: &str) -> Self {
+        let shared = block_on(postgres(name));
         let programs = sql(&shared, "SELECT setting FROM pg_config WHERE name = 'BINDIR'").remove(0).into();
 
         // Not in the target folder, which the server's user may be unable to reach.
@@ -35,7 +35,7 @@ impl Server {
             &["--no-sync", "--auth=trust", "--encoding=UTF8", "--username=firedrill", "primary"],
         );
         server.serve("primary", server.port);
-        Some(server)
+        server
     }
 
     pub(super) fn url(&self) -> String {

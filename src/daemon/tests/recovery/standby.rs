@@ -42,10 +42,11 @@ fn seals_rows(node: &Daemon, count: u64) {
     patiently("more rows", || (rows() >= before + count).then_some(()));
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn lost_rows_are_rewritten_whether_or_not_the_node_writes_again() {
     for goes_on in [true, false] {
-        let Some(server) = Server::start("standby_rows") else { return };
+        let server = Server::start("standby_rows");
         let node = Node::issuing("standby-rows", Some(&server.url())).with("ISSUANCE__DETAIL_Z", "1");
         seals_rows(&node.start(), 1);
 
@@ -73,9 +74,10 @@ fn lost_rows_are_rewritten_whether_or_not_the_node_writes_again() {
     }
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn a_lost_promise_is_rewritten_before_the_next_write() {
-    let Some(server) = Server::start("standby_promise") else { return };
+    let server = Server::start("standby_promise");
     block_on(async {
         let mut rows =
             Postgres::open(&server.url(), &NodeId::new("a").unwrap(), Calendar::new(0, 1)).await.unwrap();
@@ -93,10 +95,11 @@ fn a_lost_promise_is_rewritten_before_the_next_write() {
     assert_eq!(sql(&server.url(), "SELECT epoch::TEXT FROM promised, had_peers"), ["7"]);
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn a_follower_resumes_where_the_histories_part_whichever_node_settles_first() {
     for is_promoted in [true, false] {
-        let Some(server) = Server::start("standby_follower") else { return };
+        let server = Server::start("standby_follower");
         let [a, b] = Node::pair("standby-follower", &server.url()).map(|node| node.start());
         let kept = settle(&a, "kept");
         if is_promoted {
@@ -121,9 +124,10 @@ fn a_follower_resumes_where_the_histories_part_whichever_node_settles_first() {
     }
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn lost_transfers_are_counted_and_can_be_repeated() {
-    let Some(server) = Server::start("standby_transfers") else { return };
+    let server = Server::start("standby_transfers");
     let daemon = Node::netting("standby-transfers", Some(&server.url())).start();
     server.make_standby();
     fund(&daemon, "wallet:ann", 100);
@@ -137,9 +141,10 @@ fn lost_transfers_are_counted_and_can_be_repeated() {
     assert_eq!(daemon.get("/health").json()["components"]["store"]["details"]["lost_transactions"], 2);
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn a_crash_and_a_failover_without_loss_need_no_operator_and_report_none() {
-    let Some(server) = Server::start("standby_whole") else { return };
+    let server = Server::start("standby_whole");
     let [a, b] = Node::pair("standby-whole", &server.url()).map(|node| node.start());
     settle(&a, "first");
 

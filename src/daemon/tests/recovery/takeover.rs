@@ -61,9 +61,10 @@ fn it_needs_postgresql_a_sweep_and_a_sensible_timeout() {
     }
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn it_begins_once_all_nodes_have_the_key_and_ends_when_one_drops_it() {
-    let Some(url) = block_on(postgres("takeover_rollout")) else { return };
+    let url = block_on(postgres("takeover_rollout"));
     let [a, b] = Node::pair("takeover-rollout", &url);
 
     let first = with_takeover(&a, NEVER).start();
@@ -90,9 +91,10 @@ fn it_begins_once_all_nodes_have_the_key_and_ends_when_one_drops_it() {
     assert_eq!(set_nodes(&first)["nodes"], json!(["a", "b"]));
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn a_node_that_the_others_have_not_configured_also_ends_it_until_it_has_the_key_again() {
-    let Some(url) = block_on(postgres("takeover_added")) else { return };
+    let url = block_on(postgres("takeover_added"));
     let [a, b] = Node::pair("takeover-added", &url);
     let first = with_takeover(&a.with("NETTING__NODES", "a"), NEVER).start();
     shows(&first, "nodes", &["a"]);
@@ -109,9 +111,10 @@ fn a_node_that_the_others_have_not_configured_also_ends_it_until_it_has_the_key_
     shows(&first, "waiting_for", &[]);
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn a_former_owner_that_has_not_seen_the_new_list_cannot_append() {
-    let Some(url) = block_on(postgres("takeover_fence")) else { return };
+    let url = block_on(postgres("takeover_fence"));
     let [a, b] = start_pair("takeover-fence", &url, NEVER);
     let scope = own_scope(&b);
     assert_eq!(record(&b, &scope, "before").status, 200);
@@ -127,9 +130,10 @@ fn a_former_owner_that_has_not_seen_the_new_list_cannot_append() {
     assert_eq!(record(&a, &scope, "after").status, 200);
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn an_append_waits_for_a_change_of_the_list_that_is_under_way() {
-    let Some(url) = block_on(postgres("takeover_lock")) else { return };
+    let url = block_on(postgres("takeover_lock"));
     let [_a, b] = start_pair("takeover-lock", &url, NEVER);
     let scope = own_scope(&b);
     assert_eq!(record(&b, &scope, "before").status, 200);
@@ -152,10 +156,10 @@ fn an_append_waits_for_a_change_of_the_list_that_is_under_way() {
     assert_eq!(sql(&url, "SELECT key FROM movements"), ["before"]);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_scope_of_a_killed_node_takes_payments_again_and_remembers_its_keys() {
-    let Some(url) = block_on(postgres("takeover_kill")) else { return };
+    let url = block_on(postgres("takeover_kill"));
     let [a, b] = start_pair("takeover-kill", &url, "5000");
     let scope = own_scope(&b);
     assert_eq!(record(&b, &scope, "first").status, 200);
@@ -170,9 +174,10 @@ fn the_scope_of_a_killed_node_takes_payments_again_and_remembers_its_keys() {
     patiently("both sessions are settled", || (balance(&a, "wallet:ann") == 2).then_some(()));
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn an_eviction_moves_the_scopes_and_outlasts_a_restart() {
-    let Some(url) = block_on(postgres("takeover_evict")) else { return };
+    let url = block_on(postgres("takeover_evict"));
     let [first, second] = Node::pair("takeover-evict", &url).map(|node| with_takeover(&node, NEVER));
     let refuses = |node: &Daemon, path: &str, why: &str| {
         let answer = node.post(path);
@@ -209,10 +214,10 @@ fn an_eviction_moves_the_scopes_and_outlasts_a_restart() {
     serves(&b);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_node_that_publishes_a_wrong_address_is_removed_although_its_gossip_works() {
-    let Some(url) = block_on(postgres("takeover_probe")) else { return };
+    let url = block_on(postgres("takeover_probe"));
     let [first, second, third] = Node::cluster("takeover-probe", &url, ["a", "b", "c"]);
     let start = |node: &Node| {
         let mut command = with_takeover(node, "5000").command();

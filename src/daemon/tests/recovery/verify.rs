@@ -6,11 +6,11 @@ use firedrill_core::id::NodeId;
 use firedrill_daemon::archive::Archive;
 use serde_json::json;
 
-use super::{Node, block_on, contents, exits, fund, outcome, sql, stores};
-use crate::altered::each;
+use super::{Node, block_on, contents, exits, fund, outcome, sql, url_on};
+use crate::altered::filled_ledger;
 use crate::archived::archive_all;
 use crate::ledger::pay;
-use crate::support::{Daemon, SECRET, database, eventually, firedrilld, scratch, scratched};
+use crate::support::{Backend, Daemon, SECRET, database, eventually, firedrilld, scratch, scratched};
 
 /// Starts a node, and gives it a settled session and an open one.
 pub(super) fn filled(node: &Node) -> Daemon {
@@ -89,6 +89,7 @@ fn an_empty_truncated_or_foreign_file_fails() {
     }
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn each_kind_of_damage_is_named() {
     let node = Node::netting("verify-damage", None);
@@ -123,44 +124,42 @@ fn each_kind_of_damage_is_named() {
     }
 }
 
+#[tier::each_store]
 #[test]
-fn the_secret_the_identity_the_position_and_the_issuance_rows_are_checked() {
-    for url in stores("verify_identity") {
-        let node = Node::issuing("verify-identity", url.as_deref());
-        let node = node.with("STORE__SECRET", SECRET).with("STORE__STATE_FOLDER", ".");
-        exits(verify(&node), 1, &[]);
+fn the_secret_the_identity_the_position_and_the_issuance_rows_are_checked(backend: Backend) {
+    let url = url_on(backend, "verify_identity");
+    let node = Node::issuing("verify-identity", url.as_deref());
+    let node = node.with("STORE__SECRET", SECRET).with("STORE__STATE_FOLDER", ".");
+    exits(verify(&node), 1, &[]);
 
-        let daemon = filled(&node);
-        eventually("a row is sealed", || daemon.get("/lease").json()["tip"].as_u64());
-        daemon.stop();
-        exits(verify(&node), 0, &["passed verification"]);
+    let daemon = filled(&node);
+    eventually("a row is sealed", || daemon.get("/lease").json()["tip"].as_u64());
+    daemon.stop();
+    exits(verify(&node), 0, &["passed verification"]);
 
-        exits(verify(&node.clone().with("ISSUANCE__GENESIS_MS", "1000")), 1, &["another genesis_ms"]);
+    exits(verify(&node.clone().with("ISSUANCE__GENESIS_MS", "1000")), 1, &["another genesis_ms"]);
 
-        let pinned = node.clone().with("STORE__LEDGER_ID", "0123456789abcdef");
-        exits(verify(&pinned), 1, &["store.ledger_id is"]);
+    let pinned = node.clone().with("STORE__LEDGER_ID", "0123456789abcdef");
+    exits(verify(&pinned), 1, &["store.ledger_id is"]);
 
-        let alone = |secret: Option<&str>| {
-            let mut command = firedrilld("verify-identity-alone");
-            command
-                .envs(secret.map(|secret| ("FIREDRILL_STORE__SECRET", secret)))
-                .args(["--verify", &node.url]);
-            outcome(command)
-        };
-        exits(alone(Some(SECRET)), 0, &["no node is configured"]);
-        let without_secret = alone(None);
-        assert!(!without_secret.1.contains("altered or missing"), "{without_secret:?}");
-        exits(without_secret, 1, &["not checked: checksums", "movements: 2"]);
+    let alone = |secret: Option<&str>| {
+        let mut command = firedrilld("verify-identity-alone");
+        command.envs(secret.map(|secret| ("FIREDRILL_STORE__SECRET", secret))).args(["--verify", &node.url]);
+        outcome(command)
+    };
+    exits(alone(Some(SECRET)), 0, &["no node is configured"]);
+    let without_secret = alone(None);
+    assert!(!without_secret.1.contains("altered or missing"), "{without_secret:?}");
+    exits(without_secret, 1, &["not checked: checksums", "movements: 2"]);
 
-        sql(&node.url, "DELETE FROM ledger_writes");
-        exits(verify(&node), 1, &["error: it lacks"]);
-        exits(node.run(&["--verify", &node.url]), 1, &["error: it lacks"]);
-        exits(node.run(&["--accept-loss"]), 0, &[]);
-        exits(verify(&node), 0, &["note: it lacks"]);
+    sql(&node.url, "DELETE FROM ledger_writes");
+    exits(verify(&node), 1, &["error: it lacks"]);
+    exits(node.run(&["--verify", &node.url]), 1, &["error: it lacks"]);
+    exits(node.run(&["--accept-loss"]), 0, &[]);
+    exits(verify(&node), 0, &["note: it lacks"]);
 
-        sql(&node.url, "UPDATE spine SET issuer = 'b'");
-        exits(verify(&node), 1, &["the row of spine"]);
-    }
+    sql(&node.url, "UPDATE spine SET issuer = 'b'");
+    exits(verify(&node), 1, &["the row of spine"]);
 }
 
 #[test]
@@ -172,35 +171,35 @@ fn another_ledger_fails_even_if_none_is_pinned() {
     exits(ours.run(&["--verify", &other.url]), 1, &["names another ledger"]);
 }
 
+#[tier::each_store]
 #[test]
-fn an_archived_ledger_passes_unless_an_account_is_gone() {
+fn an_archived_ledger_passes_unless_an_account_is_gone(backend: Backend) {
     block_on(async {
-        for (index, (ledger, mut backdoor)) in each("verify-archived").await.into_iter().enumerate() {
-            let file = scratched("verify-archived").join("ledger.db").display().to_string();
-            let store = if index == 0 { file } else { database("verify_archived") };
-            let verify = || {
-                let mut command = firedrilld("verify-archived-command");
-                command.args(["--verify", &store]);
-                outcome(command)
-            };
+        let (ledger, mut backdoor) = filled_ledger(backend, "verify-archived").await;
+        let file = scratched("verify-archived").join("ledger.db").display().to_string();
+        let store = if backend == Backend::Sqlite { file } else { database("verify_archived") };
+        let verify = || {
+            let mut command = firedrilld("verify-archived-command");
+            command.args(["--verify", &store]);
+            outcome(command)
+        };
 
-            let mut archive =
-                Archive::new(&scratch("verify-archived-files"), &NodeId::new("a").unwrap(), None);
-            archive_all(&ledger, &mut archive).await;
-            exits(verify(), 0, &["postings: 0", "may be archived"]);
+        let mut archive = Archive::new(&scratch("verify-archived-files"), &NodeId::new("a").unwrap(), None);
+        archive_all(&ledger, &mut archive).await;
+        exits(verify(), 0, &["postings: 0", "may be archived"]);
 
-            // No posting is left that names this account.
-            for table in ["accounts", "lines"] {
-                backdoor.write(&format!("DELETE FROM {table} WHERE account = 'external:bank'")).await;
-            }
-            exits(verify(), 1, &["come to 200 minor units"]);
+        // No posting is left that names this account.
+        for table in ["accounts", "lines"] {
+            backdoor.write(&format!("DELETE FROM {table} WHERE account = 'external:bank'")).await;
         }
+        exits(verify(), 1, &["come to 200 minor units"]);
     });
 }
 
+#[tier::needs(postgres)]
 #[test]
 fn a_role_that_can_only_read_verifies_the_store() {
-    let Some(url) = block_on(crate::support::postgres("verify_auditor")) else { return };
+    let url = block_on(crate::support::postgres("verify_auditor"));
     let node = Node::issuing("verify-auditor", Some(&url));
     filled(&node).stop();
 

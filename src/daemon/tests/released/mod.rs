@@ -201,11 +201,12 @@ fn the_sqlite_file_of_each_release_opens_whole_and_gives_the_same_answers() {
     report(&found.collect::<Vec<_>>());
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn the_postgresql_dump_of_each_release_opens_whole_and_gives_the_same_answers() {
     let mut found = Vec::new();
     for store in stores_with("store.sql") {
-        let Some(url) = support::postgres(&label("answers", &store)).await else { return };
+        let url = support::postgres(&label("answers", &store)).await;
         let mut connection = sqlx::PgConnection::connect(&url).await.unwrap();
         let dump = fs::read_to_string(store.join("store.sql")).unwrap();
         sqlx::raw_sql(AssertSqlSafe(dump)).execute(&mut connection).await.unwrap();
@@ -215,11 +216,12 @@ async fn the_postgresql_dump_of_each_release_opens_whole_and_gives_the_same_answ
     report(&found);
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn the_sqlite_file_of_each_release_moves_to_postgresql_and_gives_the_same_answers() {
     let mut found = Vec::new();
     for store in stores_with("store.db") {
-        let Some(url) = support::postgres(&label("moved", &store)).await else { return };
+        let url = support::postgres(&label("moved", &store)).await;
         let mut command = command("moved", &store);
         let file = sqlite_copy("moved", &store);
         command.env("FIREDRILL_STORE__URL", &url).args(["--move-from", file.trim_start_matches("sqlite:")]);
@@ -231,9 +233,10 @@ async fn the_sqlite_file_of_each_release_moves_to_postgresql_and_gives_the_same_
     report(&found);
 }
 
+#[tier::needs(postgres)]
 #[tokio::test]
 async fn the_sqlite_file_of_each_release_is_left_untouched_by_a_move_under_another_id() {
-    let Some(url) = support::postgres("released_wrong_id").await else { return };
+    let url = support::postgres("released_wrong_id").await;
     for store in stores_with("store.db") {
         let mut command = command("wrong_id", &store);
         let file = sqlite_copy("wrong_id", &store);

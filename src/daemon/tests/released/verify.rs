@@ -39,8 +39,8 @@ fn passes_until_altered(store: &Path, url: &str) {
     exits(run(store, url, &["--verify"]), 1, &["entry 1 of session"]);
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_sqlite_file_of_each_release_is_backed_up_unchanged_and_passes_until_it_is_altered() {
     for store in stores_with("store.db") {
         let url = sqlite_copy("verify", &store);
@@ -57,8 +57,8 @@ fn the_sqlite_file_of_each_release_is_backed_up_unchanged_and_passes_until_it_is
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_sqlite_file_of_each_release_passes_after_an_upgrade() {
     for store in stores_with("store.db") {
         let url = sqlite_copy("upgraded", &store);
@@ -70,11 +70,11 @@ fn the_sqlite_file_of_each_release_passes_after_an_upgrade() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn the_postgresql_dump_of_each_release_passes_until_it_is_altered() {
     for store in stores_with("store.sql") {
-        let Some(url) = block_on(postgres(&label("verify", &store))) else { return };
+        let url = block_on(postgres(&label("verify", &store)));
         block_on(async {
             let mut connection = sqlx::PgConnection::connect(&url).await.unwrap();
             let dump = fs::read_to_string(store.join("store.sql")).unwrap();

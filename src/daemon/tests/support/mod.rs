@@ -186,29 +186,31 @@ impl Drop for Daemon {
     }
 }
 
-/// Says that this test checks nothing. The harness hides what `eprintln!` prints in a test that passes.
-pub(crate) fn skipped(why: &str) {
-    let test = std::thread::current().name().unwrap_or("a test").to_owned();
-    writeln!(std::io::stderr(), "skipped {test}: {why}").expect("standard error is there");
+/// The kind of store that a test marked `#[tier::each_store]` runs on.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Backend {
+    Sqlite,
+    Postgres,
 }
 
-/// A new database of the PostgreSQL of `FIREDRILL_TEST_POSTGRES`, or nothing when there is no server.
-pub(crate) async fn postgres(name: &str) -> Option<String> {
-    let Ok(server) = std::env::var("FIREDRILL_TEST_POSTGRES") else {
-        assert!(
-            std::env::var_os("FIREDRILL_TEST_POSTGRES_REQUIRED").is_none(),
-            "FIREDRILL_TEST_POSTGRES names no server, and it is required here"
-        );
-        skipped("FIREDRILL_TEST_POSTGRES names no PostgreSQL server; .ci/postgres provides one");
-        return None;
-    };
+/// Takes a lock across threads and processes, and holds it until the file is dropped.
+pub(crate) fn lock(name: &str) -> std::fs::File {
+    let path = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}.lock"));
+    let file = std::fs::File::create(path).unwrap();
+    file.lock().unwrap();
+    file
+}
+
+/// The URL of a new database on the server that `FIREDRILL_TEST_POSTGRES` names.
+pub(crate) async fn postgres(name: &str) -> String {
+    let server = std::env::var("FIREDRILL_TEST_POSTGRES").expect("run this test under .ci/postgres");
     let mut connection = sqlx::PgConnection::connect(&server).await.unwrap();
     for statement in
         [format!("DROP DATABASE IF EXISTS {name} WITH (FORCE)"), format!("CREATE DATABASE {name}")]
     {
         sqlx::query(AssertSqlSafe(statement)).execute(&mut connection).await.unwrap();
     }
-    Some(database(name))
+    database(name)
 }
 
 /// The url of a database that [`postgres`] made.

@@ -46,12 +46,7 @@ pub(super) struct Authority {
 }
 
 impl Authority {
-    /// None if a tool that these tests need is missing.
-    pub(super) fn new(name: &str) -> Option<Self> {
-        if !super::has_tools() {
-            return None;
-        }
-
+    pub(super) fn new(name: &str) -> Self {
         let authority = Self { name: name.to_owned(), folder: scratch(&format!("tls-{name}")) };
         for (file, text) in [("ca.cnf", CONFIG), ("index", ""), ("serial", "01")] {
             fs::write(authority.folder.join(file), text).unwrap();
@@ -59,7 +54,7 @@ impl Authority {
         authority.openssl(&format!(
             "{REQUEST} -x509 -extensions root -subj /CN={name} -keyout ca.key -out ca.crt"
         ));
-        Some(authority)
+        authority
     }
 
     /// A folder for a node, with `tls.crt`, `tls.key` and `ca.crt`.

@@ -32,9 +32,10 @@ fn assert_not_sent(answer: &Answer, why: &str) {
     assert!(answer.body.contains(why), "{answer:?}");
 }
 
+#[tier::needs(curl, openssl, python)]
 #[test]
 fn a_payment_reaches_an_owner_whose_certificate_has_its_address() {
-    let Some(ca) = Authority::new("address") else { return };
+    let ca = Authority::new("address");
     let folder = ca.issue("both", LOOPBACK, VALID);
     let (a, b) = pair(command("a", &folder), forwarder(&folder));
 
@@ -47,10 +48,11 @@ fn a_payment_reaches_an_owner_whose_certificate_has_its_address() {
     assert!(members["members"][0]["facts"]["http"].is_null());
 }
 
+#[tier::needs(curl, openssl, python)]
 #[test]
 fn nothing_reaches_an_owner_with_a_wrong_or_expired_certificate() {
-    let Some(ca) = Authority::new("wrong") else { return };
-    let stranger = Authority::new("stranger").unwrap();
+    let ca = Authority::new("wrong");
+    let stranger = Authority::new("stranger");
     let own = ca.issue("b", "IP:127.0.0.1,DNS:nodes.test", VALID);
 
     for (folder, peer_name, why) in [
@@ -70,11 +72,12 @@ fn nothing_reaches_an_owner_with_a_wrong_or_expired_certificate() {
     }
 }
 
+#[tier::needs(curl, openssl, python)]
 #[test]
 fn a_server_that_answers_in_plain_text_or_not_at_all_gets_only_the_handshake() {
     const HANDSHAKE_RECORD: u8 = 22;
 
-    let Some(ca) = Authority::new("downgrade") else { return };
+    let ca = Authority::new("downgrade");
     let folder = ca.issue("both", LOOPBACK, VALID);
     let mock = TcpListener::bind("127.0.0.1:0").unwrap();
     mock.set_nonblocking(true).unwrap();
@@ -102,9 +105,10 @@ fn a_server_that_answers_in_plain_text_or_not_at_all_gets_only_the_handshake() {
     assert_eq!(mock.accept().unwrap_err().kind(), ErrorKind::WouldBlock);
 }
 
+#[tier::needs(curl, openssl, python)]
 #[test]
 fn nodes_with_and_without_tls_do_not_forward_to_each_other() {
-    let Some(ca) = Authority::new("mixed") else { return };
+    let ca = Authority::new("mixed");
     let tls = ca.issue("tls", LOOPBACK, VALID);
     let plain = scratch("tls-mixed-plain");
     copy(&["ca.crt"], &tls, &plain);
@@ -116,9 +120,10 @@ fn nodes_with_and_without_tls_do_not_forward_to_each_other() {
     }
 }
 
+#[tier::needs(curl, openssl, python)]
 #[test]
 fn a_redirect_is_to_https_if_either_node_has_tls() {
-    let Some(ca) = Authority::new("redirect") else { return };
+    let ca = Authority::new("redirect");
     let tls = ca.issue("tls", LOOPBACK, VALID);
     let plain = scratch("tls-redirect-plain");
     copy(&["ca.crt"], &tls, &plain);
@@ -134,6 +139,7 @@ fn a_redirect_is_to_https_if_either_node_has_tls() {
     }
 }
 
+#[tier::needs(curl, openssl, python)]
 #[test]
 fn with_the_kubernetes_patches_an_owner_is_verified_by_the_name_of_the_service() {
     const PATCHES: [&str; 2] = [
@@ -141,7 +147,7 @@ fn with_the_kubernetes_patches_an_owner_is_verified_by_the_name_of_the_service()
         include_str!("../../../../deploy/kubernetes/patches/payment-tokens.yaml"),
     ];
 
-    let Some(ca) = Authority::new("kubernetes") else { return };
+    let ca = Authority::new("kubernetes");
     let patched = |mut command: Command| {
         fs::write(command.get_current_dir().unwrap().join("payment.tokens"), PAYMENT).unwrap();
         command.env_remove("FIREDRILL_SERVER__PAYMENT_TOKENS");
@@ -166,11 +172,11 @@ fn with_the_kubernetes_patches_an_owner_is_verified_by_the_name_of_the_service()
     assert!(a.has_payment());
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_ca_that_is_removed_is_no_longer_trusted_even_on_a_busy_connection() {
-    let Some(ca) = Authority::new("new-ca") else { return };
-    let of_a = Authority::new("old-ca").unwrap().issue("a", LOOPBACK, VALID);
+    let ca = Authority::new("new-ca");
+    let of_a = Authority::new("old-ca").issue("a", LOOPBACK, VALID);
     let of_b = ca.issue("b", LOOPBACK, VALID);
     let [old, new] = [&of_a, &of_b].map(|folder| fs::read_to_string(folder.join("ca.crt")).unwrap());
 

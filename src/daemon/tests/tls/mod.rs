@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-use crate::support::{Answer, Daemon, cluster_env, eventually, skipped};
+use crate::support::{Answer, Daemon, cluster_env, eventually};
 
 const WRITE: &str = "a-write-token-of-all";
 const PAYMENT: &str = "a-payment-token-of-all";
@@ -18,18 +18,6 @@ const MOVEMENTS: &str = "/netting/scopes/shop/movements";
 const DEPOSIT: &str = r#"{"key": "k", "legs": [
     {"account": "external:bank", "currency": "EUR", "minor": -5},
     {"account": "wallet:ann", "currency": "EUR", "minor": 5}]}"#;
-
-/// Reports the test as skipped if one is missing.
-pub(crate) fn has_tools() -> bool {
-    for tool in ["openssl", "curl", "python3"] {
-        if Command::new(tool).arg("--version").output().is_err() {
-            assert!(std::env::var_os("FIREDRILL_TEST_SERVERS_REQUIRED").is_none(), "{tool} is required here");
-            skipped(&format!("{tool} is not installed"));
-            return false;
-        }
-    }
-    true
-}
 
 /// A node with its own ledger, which shows where a movement went. It has TLS if its folder has a certificate.
 fn command(name: &str, folder: &Path) -> Command {

@@ -24,9 +24,10 @@ for _ in range(2):
     assert all("seq" in result for result in json.load(connection.getresponse())["results"])
 "#;
 
+#[tier::needs(curl, openssl, python)]
 #[test]
 fn curl_and_python_pay_over_tls_and_plain_http_gets_no_response() {
-    let Some(ca) = Authority::new("clients") else { return };
+    let ca = Authority::new("clients");
     let node = Node::spawn(command("a", &ca.issue("a", LOOPBACK, VALID)));
 
     assert_eq!(node.pay().json()["seq"], 1);
@@ -42,9 +43,10 @@ fn curl_and_python_pay_over_tls_and_plain_http_gets_no_response() {
     node.await_metric("tls_handshakes_failed_total", 1);
 }
 
+#[tier::needs(curl, openssl, python)]
 #[test]
 fn a_node_has_the_tls_metrics_that_the_alerts_and_their_page_name() {
-    let Some(ca) = Authority::new("metrics") else { return };
+    let ca = Authority::new("metrics");
     let node = Node::spawn(command("a", &ca.issue("a", LOOPBACK, VALID)));
     let metrics = node.inspect("/metrics").body;
 
@@ -56,14 +58,15 @@ fn a_node_has_the_tls_metrics_that_the_alerts_and_their_page_name() {
     }
 }
 
+#[tier::needs(curl, openssl, python)]
 #[test]
 fn check_explains_each_mistake_and_quotes_no_key() {
-    let Some(ca) = Authority::new("check") else { return };
+    let ca = Authority::new("check");
     let good = ca.issue("good", LOOPBACK, VALID);
     let expired = ca.issue("expired", LOOPBACK, EXPIRED);
     let future = ca.issue("future", LOOPBACK, FUTURE);
     let elsewhere = ca.issue("elsewhere", "DNS:localhost", VALID);
-    let foreign = Authority::new("foreign").unwrap().issue("a", LOOPBACK, VALID);
+    let foreign = Authority::new("foreign").issue("a", LOOPBACK, VALID);
     copy(&["ca.crt"], &good, &foreign);
 
     let key = fs::read_to_string(good.join("tls.key")).unwrap();
@@ -103,9 +106,10 @@ fn check_explains_each_mistake_and_quotes_no_key() {
     }
 }
 
+#[tier::needs(curl, openssl, python)]
 #[test]
 fn a_node_reports_an_expired_certificate_and_does_not_start_without_its_key() {
-    let Some(ca) = Authority::new("start") else { return };
+    let ca = Authority::new("start");
     let folder = ca.issue("a", LOOPBACK, EXPIRED);
 
     let node = Node::spawn(command("a", &folder));
@@ -122,9 +126,10 @@ fn a_node_reports_an_expired_certificate_and_does_not_start_without_its_key() {
     assert!(refusal.contains("tls.key does not exist"), "{refusal}");
 }
 
+#[tier::needs(curl, openssl, python)]
 #[test]
 fn an_expired_ca_is_reported_as_curl_would_and_does_not_keep_the_node_down() {
-    let Some(ca) = Authority::new("ended") else { return };
+    let ca = Authority::new("ended");
     let [renewed, expired, future] =
         [("renewed", VALID), ("expired", EXPIRED), ("future", FUTURE)].map(|(name, dates)| {
             ca.redate(dates);
@@ -170,13 +175,13 @@ async fn an_embedded_node_refuses_tls_settings() {
     assert!(matches!(opened, Err(StartError::TlsNotServed)));
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn bad_files_keep_the_old_certificate_and_good_ones_replace_it() {
-    let Some(ca) = Authority::new("reload") else { return };
+    let ca = Authority::new("reload");
     let expired = ca.issue("expired", LOOPBACK, EXPIRED);
     let dates = "-startdate 20200101000000Z -enddate 21000101000007Z";
-    let renewed = Authority::new("renewed").unwrap().issue("a", LOOPBACK, dates);
+    let renewed = Authority::new("renewed").issue("a", LOOPBACK, dates);
     let [a, b] = ["a", "b"].map(|name| Node::spawn(command(name, &ca.issue(name, LOOPBACK, VALID))));
 
     copy(&["tls.crt"], &renewed, &a.folder);
@@ -204,10 +209,10 @@ fn stalled(node: &Node) -> TcpStream {
     stream
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn stalled_handshakes_make_room_time_out_and_do_not_delay_a_shutdown() {
-    let Some(ca) = Authority::new("stalled") else { return };
+    let ca = Authority::new("stalled");
     let mut node = Node::spawn(command("a", &ca.issue("a", LOOPBACK, VALID)));
 
     // More than the 256 that may wait. The oldest has to be closed before curl gets a place.

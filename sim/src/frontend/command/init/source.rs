@@ -129,17 +129,11 @@ fn cloned_from(root: &Path) -> Option<Git> {
 
 #[cfg(test)]
 mod tests {
-    use std::io::Write as _;
-
     use super::*;
 
+    #[tier::needs(git)]
     #[test]
     fn a_clone_names_its_origin_once_that_has_its_commit() {
-        if Command::new("git").arg("--version").output().is_err() {
-            return writeln!(std::io::stderr(), "skipped the origin of a clone: git is not installed")
-                .unwrap();
-        }
-
         let root = std::env::temp_dir().join(format!("firedrill-origin-{}", std::process::id()));
         fs::create_dir_all(&root).unwrap();
         let git = |line: &str| {

@@ -4,7 +4,6 @@
 
 use std::collections::BTreeMap;
 use std::fs::read_to_string;
-use std::io::Write as _;
 use std::path::PathBuf;
 
 use super::at;
@@ -40,16 +39,11 @@ fn parse(log: &str) -> Vec<Entry> {
     history
 }
 
+#[tier::nightly]
 #[test]
 fn public_histories_get_their_published_verdicts() {
-    let Some(folder) = std::env::var_os("FIREDRILL_TEST_HISTORIES").map(PathBuf::from) else {
-        // The harness hides what `eprintln!` prints in a test that passes.
-        return writeln!(
-            std::io::stderr(),
-            "skipped the etcd histories: FIREDRILL_TEST_HISTORIES is not set"
-        )
-        .unwrap();
-    };
+    let folder = std::env::var_os("FIREDRILL_TEST_HISTORIES").expect("`.ci/histories` makes the folder");
+    let folder = PathBuf::from(folder);
     let verdicts = read_to_string(folder.join("linearizable.tsv")).unwrap();
     let verdicts: Vec<_> = verdicts.lines().filter(|line| line.starts_with("etcd_")).collect();
     assert!(!verdicts.is_empty());

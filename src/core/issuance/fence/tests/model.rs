@@ -363,14 +363,14 @@ fn assert_one_holds(fences: Fences) {
     assert!(moves > 1_000, "the model must see leases change hands: {moves}");
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn two_nodes_never_hold_at_one_instant_and_in_a_healthy_network_one_does() {
     assert_one_holds(EQUAL);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn nor_where_every_boot_would_promise_for_another_time() {
     assert_one_holds(DIFFERENT);
 }
@@ -385,14 +385,14 @@ fn storms_broken(spread_ppm: u64, fences: Fences, found: fn(PromiseRecord) -> Pr
     (0..SEEDS).filter(|seed| Cluster::new(*seed, spread_ppm, fences, lack).storm().is_err()).count()
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn exclusion_depends_on_no_pause_of_the_claimants() {
     assert_eq!(storms_broken(SPREAD_PPM, EQUAL, |record| record), 0);
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn waivers_keep_the_claim_and_each_of_them_is_needed() {
     const ALL: Rules = Rules { claim_pause_percent: EAGER, ..Rules::PROTOCOL };
     const ONE: Rules = Rules {
@@ -412,8 +412,8 @@ fn waivers_keep_the_claim_and_each_of_them_is_needed() {
     assert!(broken(&ONE, EQUAL).is_some());
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn the_claim_ends_where_clock_rates_differ_by_more() {
     assert!(
         storms_broken(3 * SPREAD_PPM, EQUAL, |record| record) > 0,
@@ -421,8 +421,8 @@ fn the_claim_ends_where_clock_rates_differ_by_more() {
     );
 }
 
+#[tier::nightly]
 #[test]
-#[ignore = "slow"]
 fn exclusion_needs_the_length_of_promises_stored() {
     assert_eq!(storms_broken(SPREAD_PPM, FAR_APART, |record| record), 0);
     let forgetful = |record| PromiseRecord { lasts_us: None, ..record };

@@ -28,8 +28,8 @@ fn memory_keeps_the_contract() {
     }
 }
 
+#[tier::ci]
 #[test]
-#[ignore = "runs in .ci/run"]
 fn a_request_that_is_repeated_changes_nothing_and_is_answered_alike() {
     for seed in 0..200 {
         let mut store = LedgerState::default();

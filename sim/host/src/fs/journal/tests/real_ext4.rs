@@ -22,8 +22,6 @@ use crate::abi::PAGE;
 use crate::fs::journal::writeback::COMMIT_INTERVAL;
 use crate::fs::{Ino, Promises, Scope};
 
-/// The seeds, such as `1000..1300`.
-const SEEDS: &str = "FIREDRILL_TEST_EXT4";
 /// The kernel rounds the timer of a commit up to a whole second, and the commit takes time too.
 const COMMIT_SLACK: Duration = Duration::from_secs(2);
 
@@ -271,17 +269,16 @@ fn the_length_of_another_file_does_not_excuse_a_lost_overwrite() {
 
 #[test]
 #[ignore = "needs root and a loop device"]
-#[expect(clippy::print_stderr, reason = "it says what was compared, or that nothing was")]
+#[expect(clippy::print_stderr, reason = "it says what was compared")]
 fn the_model_can_produce_every_state_that_real_ext4_leaves() {
-    let Ok(seeds) = std::env::var(SEEDS) else { return eprintln!("skipped: {SEEDS} names no seeds") };
-    let (first, end) = seeds.split_once("..").expect("a range of seeds, such as 0..300");
+    let first: u64 = std::env::var("FIREDRILL_TEST_FIRST_SEED").map_or(0, |seed| seed.parse().unwrap());
     let scratch = Scratch::new();
     let empty = scratch.format();
 
     let mut compared = 0;
     let mut with_loss = 0;
     let mut disagreements = 0;
-    for seed in first.parse::<u64>().unwrap()..end.parse().unwrap() {
+    for seed in first..first + 300 {
         let operations = sequence(seed);
         let mut rng = Seed::from_u64(seed).fork("cuts").rng();
         let mut cut = || rng.between(3, operations.len() as u64) as usize;
@@ -309,7 +306,7 @@ fn the_model_can_produce_every_state_that_real_ext4_leaves() {
         }
     }
 
-    eprintln!("seeds {seeds}: {compared} states, {with_loss} with a loss, {disagreements} disagreements");
+    eprintln!("from seed {first}: {compared} states, {with_loss} with a loss, {disagreements} disagreements");
     assert_eq!(disagreements, 0);
     assert!(with_loss > 0, "no cut has lost anything, so nothing was tested");
 }
