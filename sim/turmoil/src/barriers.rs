@@ -65,8 +65,15 @@ pub struct BarrierWatch {
 #[derive(Default)]
 pub(crate) struct Suspensions {
     watches: Vec<BarrierWatch>,
-    /// A task without a token goes on in the next tick, and any other when that fault ends.
-    tasks: Vec<(HostIx, Option<Token>, Suspended)>,
+    tasks: Vec<Task>,
+}
+
+struct Task {
+    host: HostIx,
+    /// The fault that holds it. Without one, it goes on in the next tick.
+    token: Option<Token>,
+    until_overtaken: bool,
+    _suspended: Suspended,
 }
 
 impl Barriers {
@@ -124,17 +131,38 @@ impl Suspensions {
     pub(crate) fn collect(&mut self, suspended: Vec<(HostIx, TypeId)>) {
         for (host, event_type) in suspended {
             let watch = self.watches.iter_mut().find(|watch| watch.event_type == event_type);
-            self.tasks.extend(watch.and_then(|watch| (watch.take)()).map(|task| (host, None, task)));
+            let suspended = watch.and_then(|watch| (watch.take)());
+            let task = |_suspended| Task { host, token: None, until_overtaken: false, _suspended };
+            self.tasks.extend(suspended.map(task));
         }
     }
 
     /// Keeps the tasks of a host that have just been suspended. Returns whether there is one.
-    pub(crate) fn delay(&mut self, host: HostIx, token: Token) -> bool {
-        let new = self.tasks.iter_mut().filter(|(own, token, _)| *own == host && token.is_none());
-        new.map(|(_, own, _)| *own = Some(token)).count() > 0
+    pub(crate) fn delay(&mut self, host: HostIx, token: Token, until_overtaken: bool) -> bool {
+        let mut has_task = false;
+        for task in self.tasks.iter_mut().filter(|task| task.host == host && task.token.is_none()) {
+            task.token = Some(token);
+            task.until_overtaken = until_overtaken;
+            has_task = true;
+        }
+        has_task
     }
 
     pub(crate) fn release(&mut self, token: Option<Token>) {
-        self.tasks.retain(|(_, own, _)| *own != token);
+        self.tasks.retain(|task| task.token != token);
+    }
+
+    /// Another task of this host has passed a barrier. Returns whether a task has waited for that.
+    pub(crate) fn release_overtaken(&mut self, host: HostIx) -> bool {
+        self.tasks.extract_if(.., |task| task.host == host && task.until_overtaken).count() > 0
+    }
+
+    /// Forgets the tasks of a host that has crashed.
+    pub(crate) fn forget(&mut self, host: HostIx) {
+        self.tasks.retain(|task| task.host != host);
+    }
+
+    pub(crate) fn holds_a_task(&self) -> bool {
+        self.tasks.iter().any(|task| task.token.is_some())
     }
 }

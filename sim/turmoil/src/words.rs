@@ -41,6 +41,11 @@ pub(crate) const POWER_LOSS: Key = key(
     Kind::BOOL,
     "The host sends nothing more, not even a FIN, and its packets in flight are lost. So is a part of its unsynced data.",
 );
+pub(crate) const UNTIL_OVERTAKEN: Key = key(
+    "until_overtaken",
+    Kind::BOOL,
+    "The task goes on as soon as another task of its host passes a barrier, even before `for` is over.",
+);
 /// The verbs that need the clocks of [`isolate!`](crate::isolate).
 const CLOCK_VERBS: [&str; 2] = ["clock_step", "clock_rate"];
 
@@ -109,6 +114,8 @@ const OWN_VERBS: &[Verb] = &[
         name: "delay_task",
         example: "delay_task = \"there\"",
         doc: "Holds the task that has triggered the barrier in the `when` of this step. The other tasks go on.",
+        keys: &[WHO, UNTIL_OVERTAKEN],
+        words: "delay_task {target}[ until another overtakes it{until_overtaken}]",
         ends: Some("lets the task go on"),
         ..INSIDE
     },

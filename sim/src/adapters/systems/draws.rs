@@ -221,6 +221,7 @@ impl<S: Driver> RandomDrills<S> {
                 has_given_up,
                 has_met_service: own.is_none_or(|service| service.is_met),
                 is_unasked: is_unasked(drill, purpose, &record),
+                has_ended_early: has_ended_early(drill, purpose, &record),
                 failed_requests: judged().map(|service| service.failed).sum(),
                 resumed_after_us: judged().filter_map(|service| service.resumed_after_us).max(),
             })
@@ -282,6 +283,27 @@ fn is_unasked(drill: &DrillSpec, purpose: &Purpose, record: &Record) -> bool {
         }
     };
     judged(&purpose.service).is_some_and(|own| !own.has_resumed) || purpose.calls.iter().any(has_stopped)
+}
+
+/// Whether the clients of a test have ended before the harm of its fault could show: that takes a restart, or the delayed task.
+fn has_ended_early(drill: &DrillSpec, purpose: &Purpose, record: &Record) -> bool {
+    // The clients of a stack go on until its services resume.
+    if drill.stack.is_some() {
+        return false;
+    }
+
+    let is_finished_kill = |firing: &crate::model::record::Firing| {
+        let step = &drill.steps[firing.step.0];
+        let is_over = step.lasts.is_some_and(|lasts| firing.at.after(lasts) < record.end);
+        step.action.is("kill") && firing.acted && is_over
+    };
+    let has_restarted =
+        record.firings.iter().any(is_finished_kill) || record.basis.has_excused(Cause::DiskError);
+    let has_kill = drill.steps.iter().any(|step| step.action.is("kill"));
+
+    let holds_task = purpose.verb == "delay_task" && record.basis.has_warned(purpose.verb);
+
+    has_kill && !has_restarted || holds_task
 }
 
 /// The expectations of a file that its random drills keep.

@@ -112,6 +112,7 @@ enum Doubt {
     NotChecked,
     IdleService,
     UnaskedService,
+    EndedEarly,
     OtherFailure,
     NoWitness,
     SharedVolume,
@@ -136,6 +137,8 @@ impl Doubt {
             Some(Self::IdleService)
         } else if tested.attempt.as_ref().is_some_and(|attempt| attempt.is_unasked) {
             Some(Self::UnaskedService)
+        } else if tested.attempt.as_ref().is_some_and(|attempt| attempt.has_ended_early) {
+            Some(Self::EndedEarly)
         } else {
             None
         }
@@ -154,6 +157,9 @@ impl Doubt {
                 "nobody asked the service after the faults, or a usual call between two services did not come again; let a client go on \
                  until /run/drill-over appears, or add a check that sends a new request"
             }
+            Self::EndedEarly => {
+                "the clients ended before the host had restarted or the task had gone on; let a client run for longer"
+            }
             Self::NoWitness => {
                 return cell.unnoticed.as_ref().map(ControlResult::describe).unwrap_or_default();
             }
@@ -169,7 +175,14 @@ impl Doubt {
 
     /// Whether the situation came about, but nothing would have noticed a failure of the service.
     const fn leaves_unjudged(self) -> bool {
-        matches!(self, Self::IdleService | Self::UnaskedService | Self::NoWitness | Self::SharedVolume)
+        matches!(
+            self,
+            Self::IdleService
+                | Self::UnaskedService
+                | Self::EndedEarly
+                | Self::NoWitness
+                | Self::SharedVolume
+        )
     }
 }
 

@@ -94,6 +94,8 @@ pub(crate) struct Attempt {
     pub(crate) has_met_service: bool,
     /// Whether that service usually answers requests and was asked none after the faults, or a usual call to or from it has stopped.
     pub(crate) is_unasked: bool,
+    /// Whether the clients of a test ended before its host had restarted, or its delayed task had gone on.
+    pub(crate) has_ended_early: bool,
     /// The requests that services have failed.
     pub(crate) failed_requests: u64,
     /// The time from the last fault until the last of them served again.

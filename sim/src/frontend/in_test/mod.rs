@@ -281,7 +281,7 @@ impl<D: Engine> Player<D> {
                 "  If the test is not meant to survive the crash of a host, add .spare(\"HOST\").".to_owned(),
             );
         }
-        if actions.iter().any(|action| action.args.truth("power_loss")) {
+        if actions.iter().any(|action| action.args.truth("power_loss")) && printed.contains("has not ended") {
             lines.push(
                 "  After a power loss, a read without a timeout never ends. If the code relies on TCP keepalive, add .without_power_loss()."
                     .to_owned(),

@@ -58,9 +58,12 @@ impl Place {
         let (before, after) = arguments.split_at(arguments.iter().position(|word| *word == self.marker())?);
         // The test harness takes the command's words for names of tests, and would run one that is called `fuzz`.
         let is_meant = self.test.as_ref().is_none_or(|test| before.contains(test));
-        // `cargo test -q` appends this for the test harness. Only `run` and `fuzz` have such a flag.
-        let is_cargos = after.last().is_some_and(|last| last == "--quiet")
-            && !after.get(1).is_some_and(|verb| verb == "run" || verb == "fuzz");
+        // `cargo test -q` appends this for the test harness. Only `run` and `fuzz` have such a flag, and it may stand only once.
+        let has_flag = after.get(1).is_some_and(|verb| verb == "run" || verb == "fuzz");
+        let conflicts = |word: &String| ["-q", "--quiet", "-v", "--verbose"].contains(&word.as_str());
+        let is_cargos = after
+            .split_last()
+            .is_some_and(|(last, others)| last == "--quiet" && (!has_flag || others.iter().any(conflicts)));
         is_meant.then(|| after[1..after.len() - usize::from(is_cargos)].to_vec())
     }
 

@@ -251,11 +251,15 @@ impl Basis {
             .collect()
     }
 
-    /// Whether this check did not run, even if a waiver or an excuse accepts that.
+    pub(crate) fn has_warned(&self, check: &str) -> bool {
+        self.skipped.iter().any(|skipped| skipped.warning && skipped.check == check)
+    }
+
     pub(crate) fn has_excused(&self, cause: Cause) -> bool {
         self.skipped.iter().any(|skipped| skipped.warning && skipped.cause == Some(cause))
     }
 
+    /// Whether this check did not run, even if a waiver or an excuse accepts that.
     pub(crate) fn has_missed(&self, check: &str) -> bool {
         self.skipped
             .iter()

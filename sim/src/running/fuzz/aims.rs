@@ -85,7 +85,7 @@ impl Aims {
 
         let faults = match (in_turn, point) {
             _ if count == 0 => Vec::new(),
-            (Some(turn), Some(point)) => Self::strikes_at(timed, turn.pair, point, &mut draw),
+            (Some(turn), Some(point)) => self.strikes_at(timed, turn.pair, point, &mut draw),
             (Some(turn), None) => self.strikes(timed, turn.pair, &mut draw),
             (None, _) => self.mixed(timed, count, &mut draw),
         };

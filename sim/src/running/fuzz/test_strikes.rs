@@ -19,43 +19,79 @@ const REORDERED_PPM: [u32; 3] = [100_000, 250_000, 500_000];
 const EARLY_REQUEST_MS: [u64; 5] = [1, 1, 3, 10, 30];
 /// Callers have to come back within an outage, and must not yet have given up that attempt.
 const SHORT_OUTAGE_MS: (u64, u64) = (100, 600);
+/// The key that ends the delay of a task early, and how long such a delay lasts at most.
+const UNTIL_OVERTAKEN: &str = "until_overtaken";
+const OVERTAKEN_WITHIN_MS: u64 = 9_000;
+/// Enough calls to answer a request, and to begin the next.
+const CALLS_AFTER_START: (u64, u64) = (2, 7);
 
 impl Aims {
-    /// One strike at a point, and sometimes a second crash during the recovery. Further strikes would miss their counts.
-    pub(super) fn strikes_at(timed: &Timed, pair: &Pair, point: PointAim, draw: &mut Draw<'_>) -> Vec<Fault> {
+    /// One strike at a point, and sometimes a second one during the recovery. Further strikes would miss their counts.
+    pub(super) fn strikes_at(
+        &self,
+        timed: &Timed,
+        pair: &Pair,
+        point: PointAim,
+        draw: &mut Draw<'_>,
+    ) -> Vec<Fault> {
         let kind = pair.situation.on_turmoil.expect("a test has only situations that turmoil can express");
+        let operation = point.breakpoint.operation;
         let is_power_loss = (kind == TestFault::PowerLoss).then_some(Value::Truth(true));
-        let action =
+        let mut action =
             Action::new(pair.verb).with("target", Target::THERE).with_some(POWER_LOSS, is_power_loss);
+        let mut lasts_ms = length_ms(pair, draw);
 
-        let lasts_ms = length_ms(pair, draw);
+        // Most races need another task to pass, which may take as long as the timeout of a client.
+        if kind == TestFault::DelayedTask && draw.one_in(4).is_none() {
+            action = action.with(UNTIL_OVERTAKEN, Value::Truth(true));
+            lasts_ms = OVERTAKEN_WITHIN_MS;
+        }
+
         let first = Fault {
             begins: Begins::At(point.breakpoint),
             ..Fault::timed(point.at_ms, lasts_ms, action.clone())
         };
         let mut faults = vec![first];
+        if pair.verb.name != "kill" || timed.intensity.is_some_and(|most| most <= 1) {
+            return faults;
+        }
+
+        // A crash between two parts of a write ends the stream inside a message, without an error.
+        if kind == TestFault::Crash
+            && matches!(operation, Operation::Answer | Operation::Send)
+            && let Some(short_writes) = timed.verb("short_writes").filter(|_| timed.intensity.is_none())
+            && draw.one_in(2).is_some()
+        {
+            let short_writes = Action::new(short_writes).with("target", Target::Hosts(pair.hosts.clone()));
+            faults.push(Fault::timed(0, millis(timed.end).max(1), short_writes));
+        }
 
         // With replicas, the next call would be that of a host which is still up.
-        let may_strike_again = pair.verb.name == "kill" && timed.intensity.is_none_or(|most| most > 1);
-        if let [host] = pair.hosts[..]
-            && may_strike_again
-            && draw.one_in(3).is_some()
-        {
-            let nth = draw.between((1, timed.work.calls_of_start(host)));
-            let filter = CallFilter::default();
-            let again = Breakpoint {
-                operation: Operation::Any,
-                object: String::new(),
-                filter,
-                nth,
-                from: None,
-                on: vec![host.0],
-            };
+        let [host] = pair.hosts[..] else { return faults };
+        let calls_of_start = timed.work.calls_of_start(host);
+        let leaves_unsynced = kind == TestFault::Crash && self.loses_power && operation.is_on_file();
 
-            // The same estimate keeps it behind the step from which it counts.
-            let second = Fault::timed(point.at_ms, lasts_ms.max(length_ms(pair, draw)), action);
-            faults.push(Fault { begins: Begins::At(again), ..second });
-        }
+        let nth = if draw.one_in(3).is_some() {
+            draw.between((1, calls_of_start))
+        } else if leaves_unsynced {
+            // The host may have recovered that data, and served it without a sync.
+            action = action.with(POWER_LOSS, Value::Truth(true));
+            calls_of_start + draw.between(CALLS_AFTER_START)
+        } else {
+            return faults;
+        };
+        let again = Breakpoint {
+            operation: Operation::Any,
+            object: String::new(),
+            filter: CallFilter::default(),
+            nth,
+            from: None,
+            on: vec![host.0],
+        };
+
+        // The same estimate keeps it behind the step from which it counts.
+        let second = Fault::timed(point.at_ms, lasts_ms.max(length_ms(pair, draw)), action);
+        faults.push(Fault { begins: Begins::At(again), ..second });
         faults
     }
 
@@ -76,7 +112,11 @@ impl Aims {
                 faults.last().map_or(0, |last| last.at_ms + last.lasts_ms + draw.between((1, RECOVERY_MS)));
 
             let at_ms = (work_ms(timed, host, index, count, draw) + held_up_ms).max(earliest_ms);
-            let lasts_ms = length_ms(pair, draw);
+            let mut lasts_ms = length_ms(pair, draw);
+            if pair.situation.course == Course::ThenPowerLoss && !is_held_up {
+                // A host that ignores the errors holds nobody up, and its clients have to outlast the power loss.
+                lasts_ms = lasts_ms.min(room_ms(timed));
+            }
             let mut fault = Fault::timed(at_ms, lasts_ms, self.action(timed, pair, kind, host, draw));
 
             if pair.situation.course == Course::FirstStart {
@@ -125,13 +165,12 @@ impl Aims {
 
         if pair.situation.course == Course::ThenPowerLoss
             && let Some(kill) = timed.verb("kill")
-            && draw.one_in(3).is_none()
         {
             let is_power_loss = self.loses_power.then_some(Value::Truth(true));
             let kill = Action::new(kill).with("target", victim).with_some(POWER_LOSS, is_power_loss);
 
             // Before the fault ends, the data is still unsynced. Afterwards, the host may believe that a retry has synced it.
-            let later_ms = draw.between((1, RECOVERY_MS));
+            let later_ms = draw.between((1, RECOVERY_MS.min(room_ms(timed))));
             faults.push(Fault::timed(
                 draw.one_of(&[end_ms - 1, end_ms + later_ms]),
                 millis(draw.span(10, 1)),
@@ -222,6 +261,11 @@ fn work_ms(timed: &Timed, host: HostIx, index: u64, count: u64, draw: &mut Draw<
         .filter(|at_ms| (from_ms..=until_ms).contains(at_ms))
         .collect();
     if moments.is_empty() { draw.between((from_ms, until_ms)) } else { draw.one_of(&moments) }
+}
+
+/// A part of the run without faults that leaves time for more.
+fn room_ms(timed: &Timed) -> u64 {
+    (millis(timed.end) / 4).max(2)
 }
 
 const fn stops_no_work(kind: TestFault) -> bool {

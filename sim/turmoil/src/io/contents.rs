@@ -49,6 +49,10 @@ impl Contents {
         self.pending.push(change);
     }
 
+    pub(super) const fn has_unsynced(&self) -> bool {
+        !self.pending.is_empty() || self.has_dropped_writes
+    }
+
     pub(super) fn sync(&mut self) {
         self.pending.drain(..).for_each(|change| change.apply(&mut self.durable));
     }

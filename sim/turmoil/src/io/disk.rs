@@ -5,8 +5,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
+use std::fmt;
 use std::io::{self, ErrorKind};
-use std::path::{Component, Path};
+use std::path::{Component, Path, PathBuf};
 
 use firedrill_world::Rng;
 
@@ -31,6 +32,32 @@ pub(crate) enum Outage {
     Power,
     /// All of it is lost, as in a crash of turmoil's.
     Total,
+}
+
+/// What an outage has changed.
+pub(crate) enum Loss {
+    /// A file has other bytes than before.
+    Data { path: PathBuf, length_before: usize, length: usize },
+    /// A name is gone, or leads to what it led to earlier.
+    Name(PathBuf),
+}
+
+impl fmt::Display for Loss {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Data { path, length_before, length } if length == length_before => {
+                write!(f, "loses unsynced writes to {}", path.display())
+            }
+            Self::Data { path, length_before, length } => write!(
+                f,
+                "loses unsynced writes to {}, which had {length_before} bytes and now has {length}",
+                path.display()
+            ),
+            Self::Name(path) => {
+                write!(f, "loses a change of the name {}, as its directory was not synced", path.display())
+            }
+        }
+    }
 }
 
 /// A name in a directory.
@@ -244,14 +271,56 @@ impl Disk {
         self.inodes[inode.0].iter_mut().for_each(Contents::fail_sync);
     }
 
-    pub(super) fn suffer(&mut self, outage: Outage, sector_bytes: usize, rng: &mut Rng) {
-        for contents in self.inodes.iter_mut().flatten() {
+    pub(super) fn suffer(&mut self, outage: Outage, sector_bytes: usize, rng: &mut Rng) -> Vec<Loss> {
+        let files_before = self.paths();
+        let mut losses = Vec::new();
+
+        for (index, contents) in self.inodes.iter_mut().enumerate() {
+            let Some(contents) = contents.as_mut().filter(|contents| contents.has_unsynced()) else {
+                continue;
+            };
+            let before = contents.bytes.clone();
             match outage {
                 Outage::Process => contents.evict(),
                 Outage::Power => contents.lose_power(sector_bytes, rng),
                 Outage::Total => contents.lose_unsynced(),
             }
+
+            let path = files_before.iter().find(|(_, inode)| *inode == Inode(index));
+            if let Some((path, _)) = path.filter(|_| contents.bytes != before) {
+                let length = contents.bytes.len();
+                losses.push(Loss::Data { path: path.clone(), length_before: before.len(), length });
+            }
         }
+
+        self.lose_names(outage, rng);
+        let files = self.paths();
+        let changed: BTreeSet<&PathBuf> =
+            files.symmetric_difference(&files_before).map(|(path, _)| path).collect();
+        losses.extend(changed.into_iter().cloned().map(Loss::Name));
+        losses
+    }
+
+    /// Every path below the root, with what it leads to.
+    fn paths(&self) -> BTreeSet<(PathBuf, Inode)> {
+        let mut paths = BTreeSet::new();
+        let mut unlisted = vec![(PathBuf::from("/"), ROOT)];
+
+        // Renames that were undone in part can leave a cycle.
+        let mut listed = BTreeSet::new();
+        while let Some((directory, inode)) = unlisted.pop() {
+            if !listed.insert(inode) {
+                continue;
+            }
+            for (name, inode) in self.list(inode) {
+                paths.insert((directory.join(name), inode));
+                unlisted.push((directory.join(name), inode));
+            }
+        }
+        paths
+    }
+
+    fn lose_names(&mut self, outage: Outage, rng: &mut Rng) {
         if outage == Outage::Process || self.pending.is_empty() {
             return;
         }

@@ -82,7 +82,13 @@ impl HostIo {
     /// Returns whether the task has to be suspended at this barrier.
     pub(crate) fn reach_barrier(&self, event_type: TypeId, name: impl FnOnce() -> String) -> bool {
         let is_hit = self.report(Operation::Barrier, name);
-        self.run.state().at_barriers.extend(is_hit.then_some((self.host, event_type)));
+
+        let mut state = self.run.state();
+        if is_hit {
+            state.at_barriers.push((self.host, event_type));
+        } else {
+            state.past_barriers.insert(self.host);
+        }
         is_hit
     }
 

@@ -9,6 +9,7 @@ mod host;
 
 use std::any::TypeId;
 use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::Waker;
 
@@ -17,7 +18,7 @@ use firedrill::scenario::StepIx;
 use firedrill::system::CallWatch;
 use firedrill_world::{DiskHealth, FaultId, HostIx, Instant, Rng, Seed};
 
-use self::disk::{Disk, Outage};
+use self::disk::{Disk, Loss, Outage};
 pub(crate) use self::host::HostIo;
 
 /// A fault that only these types can have.
@@ -47,6 +48,8 @@ struct State {
     waiting: Vec<Waker>,
     /// The hosts whose tasks barriers have suspended in this tick, each with the type of its event.
     at_barriers: Vec<(HostIx, TypeId)>,
+    /// The hosts whose tasks have passed a barrier in this tick.
+    past_barriers: BTreeSet<HostIx>,
 }
 
 struct HostState {
@@ -100,6 +103,7 @@ impl RunIo {
             met: Vec::new(),
             waiting: Vec::new(),
             at_barriers: Vec::new(),
+            past_barriers: BTreeSet::new(),
         };
         Self(Arc::new(Mutex::new(state)))
     }
@@ -153,17 +157,20 @@ impl RunIo {
         std::mem::take(&mut self.state().at_barriers)
     }
 
+    pub(crate) fn take_passed_barriers(&self) -> BTreeSet<HostIx> {
+        std::mem::take(&mut self.state().past_barriers)
+    }
+
     pub(crate) fn ended_hosts(&self) -> Vec<HostIx> {
         let state = self.state();
         (0..state.hosts.len()).filter(|host| state.hosts[*host].end.is_some()).map(HostIx).collect()
     }
 
-    /// Runs the destructors of a host, which must not reach its disk, and then applies the outage to that disk.
-    pub(crate) fn crash<T>(&self, host: HostIx, outage: Outage, destroy: impl FnOnce() -> T) -> T {
+    /// Runs the destructors of a host, which must not reach its disk.
+    pub(crate) fn crash<T>(&self, host: HostIx, destroy: impl FnOnce() -> T) -> T {
         self.state().host(host).end = Some(End::Crash);
         let result = destroy();
 
-        self.suffer(host, outage);
         let mut state = self.state();
         let host = state.host(host);
         host.end = None;
@@ -172,11 +179,10 @@ impl RunIo {
     }
 
     /// Applies an outage to the disk of a host that is down.
-    pub(crate) fn suffer(&self, host: HostIx, outage: Outage) {
+    pub(crate) fn suffer(&self, host: HostIx, outage: Outage) -> Vec<Loss> {
         let state = &mut *self.state();
-        if let Some(host) = state.hosts.get_mut(host.0) {
-            host.disk.suffer(outage, state.sector_bytes, &mut state.rng);
-        }
+        let Some(host) = state.hosts.get_mut(host.0) else { return Vec::new() };
+        host.disk.suffer(outage, state.sector_bytes, &mut state.rng)
     }
 
     pub(crate) fn set_disk(&self, host: HostIx, health: DiskHealth, fault: FaultId) {

@@ -13,14 +13,14 @@ use crate::barriers::Suspensions;
 use crate::hosts::Host;
 use crate::io::disk::Outage;
 use crate::io::{Ailment, End, Role, RunIo};
-use crate::words::{POWER_LOSS, STAYS_UP};
+use crate::words::{POWER_LOSS, STAYS_UP, UNTIL_OVERTAKEN};
 
 /// How long a host that has given up stays down at least, as under a supervisor.
 const RESTARTS_AFTER: Duration = Duration::from_millis(100);
 
 pub(crate) struct Inside {
     pub(super) io: RunIo,
-    suspensions: Suspensions,
+    pub(super) suspensions: Suspensions,
     /// Whether a crash that is no power loss keeps unsynced data.
     crash_keeps_data: bool,
     /// The hosts that have given up, each with the earliest time of its restart.
@@ -53,12 +53,6 @@ impl Inside {
             Outage::Process
         } else {
             Outage::Total
-        }
-    }
-
-    pub(super) fn collect_suspended(&mut self) {
-        if self.suspensions.is_watching() {
-            self.suspensions.collect(self.io.take_barriers());
         }
     }
 
@@ -104,6 +98,36 @@ impl Cluster<'_> {
         !ended.is_empty() || !due.is_empty()
     }
 
+    /// After a tick: takes the tasks that barriers have suspended, and releases those that were overtaken.
+    pub(super) fn tend_barriers(&mut self) {
+        let Inside { io, suspensions, .. } = &mut self.inside;
+        if !suspensions.is_watching() {
+            return;
+        }
+
+        for host in io.take_passed_barriers() {
+            if suspensions.release_overtaken(host) {
+                let text = || "lets the delayed task go on, as another has passed a barrier".to_owned();
+                self.events.tell(self.now, Some(host), EventKind::Landmark, text);
+            }
+        }
+        suspensions.collect(io.take_barriers());
+    }
+
+    /// A race shows only after the delayed task has gone on.
+    pub(super) fn warn_of_held_task(&mut self) {
+        if self.inside.suspensions.holds_a_task() && self.events.violation.is_none() {
+            self.basis.warn("delay_task", "the clients ended while the task was still held".to_owned());
+        }
+    }
+
+    /// Applies an outage to the disk of a host that is down, and puts what is lost into the story.
+    pub(super) fn lose_unsynced(&mut self, host: HostIx, outage: Outage) {
+        for loss in self.inside.io.suffer(host, outage) {
+            self.events.tell(self.now, Some(host), EventKind::Landmark, || loss.to_string());
+        }
+    }
+
     fn crash_after_failure(&mut self, host: HostIx, end: &End) {
         assert!(self.lives[host.0] == Life::Runs, "only a host that runs can fail");
 
@@ -126,7 +150,9 @@ impl Cluster<'_> {
             "reset_mid_message" => Ailment::ResetsMidMessage,
             "fail_sync" => Ailment::FailsSyncs,
             "delay_task" => {
-                return hosts.map(|host| Trace::Acted(self.inside.suspensions.delay(host, token))).collect();
+                let until_overtaken = action.args.truth(UNTIL_OVERTAKEN.name);
+                let delay = |host| Trace::Acted(self.inside.suspensions.delay(host, token, until_overtaken));
+                return hosts.map(delay).collect();
             }
             other => unreachable!("{other} is not in the table"),
         };

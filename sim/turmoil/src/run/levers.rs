@@ -33,7 +33,8 @@ impl Cluster<'_> {
         };
         let crash = || panics::guarded(|| teardown::without_disk(enter_disk, drop_tasks));
         let destroy = || panics::tolerating(vec![String::new()], || teardown::dropping(crash));
-        let (crashed, mut places) = self.inside.io.crash(host, self.inside.outage(is_power_loss), destroy);
+        let (crashed, mut places) = self.inside.io.crash(host, destroy);
+        self.inside.suspensions.forget(host);
         places.sort();
         for place in places.into_iter().filter(|_| !is_power_loss) {
             self.basis.warn(NO_PANIC.name, format!("a destructor panics at {place} when {name} is crashed"));
@@ -53,6 +54,7 @@ impl Cluster<'_> {
 
         self.network.scan(&mut self.sim, Scan::BetweenTicks, self.now);
         self.change(host, Life::Crashed);
+        self.lose_unsynced(host, self.inside.outage(is_power_loss));
     }
 
     pub(super) fn start(&mut self, host: HostIx) {
@@ -200,7 +202,7 @@ impl Levers for Cluster<'_> {
         if self.lives[host.0] == Life::Runs {
             self.crash(host, self.is_power_loss);
         } else if self.is_power_loss && matches!(fault, Fault::Kill(_)) {
-            self.inside.io.suffer(host, Outage::Power);
+            self.lose_unsynced(host, Outage::Power);
         }
         if matches!(fault, Fault::Start { .. }) && !self.is_abandoned {
             self.start(host);

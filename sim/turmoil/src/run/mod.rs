@@ -190,7 +190,7 @@ impl<'s> Cluster<'s> {
         logs::set_host(None);
         let stepped = panics::guarded(|| self.sim.step());
         clock::advance(self.sim.elapsed());
-        self.inside.collect_suspended();
+        self.tend_barriers();
         let heard = logs::take();
         let is_silent = heard.is_empty();
         let mut has_news = self.take_heard(heard);
@@ -312,7 +312,7 @@ impl<'s> Cluster<'s> {
                 Heard::Stopped { from, to, is_dropped } => self.network.stopped((from, to), is_dropped),
                 Heard::Crashed(ip) => {
                     let host = self.hosts.iter().position(|host| host.ip == ip);
-                    host.into_iter().for_each(|host| self.inside.io.suffer(HostIx(host), Outage::Total));
+                    host.into_iter().for_each(|host| self.lose_unsynced(HostIx(host), Outage::Total));
                 }
             }
         }
@@ -395,6 +395,7 @@ impl<'s> Cluster<'s> {
         if self.events.violation.is_none() && !self.is_abandoned {
             self.check_end();
         }
+        self.warn_of_held_task();
         self.excuse_poisoned_mutex();
     }
 

@@ -14,6 +14,7 @@ mod digests;
 mod faults;
 mod inputs;
 mod inside;
+mod ledger;
 mod logs;
 #[path = "../../../examples/registers/mod.rs"]
 mod registers;
