@@ -44,7 +44,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "statements_exact",
-        without: "a line of a statement shows the balance before its posting",
+        without: "a statement line shows the balance before its posting instead of after it",
         store: Store {
             handle: |ledger, now, request| {
                 let mut answer = ledger.handle(now, request);

@@ -14,7 +14,7 @@ const FENCING: Sabotage = Sabotage::of("fencing");
 pub(super) const TABLE: &[Sabotage] = &[
     Sabotage {
         guard: "fence_before_seal",
-        without: "a holder seals whether or not a majority still supports it",
+        without: "a holder seals without the promises of a majority",
         drill: "cut the holder off from its electors",
         shown: shown_in("fenced-minority"),
         caught_by: &["fence_excludes"],
@@ -26,8 +26,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "electorate_compared",
-        without: "what nodes of another electorate say is counted",
-        drill: "configure one of three electors with another electorate, and kill the issuer",
+        without: "an election counts answers from nodes that have a different electorate",
+        drill: "configure one elector with a different electorate, and kill the issuer",
         shown: shown_in("foreign-electorate"),
         caught_by: &["decided_by_answers"],
         rules: Rules {
@@ -43,7 +43,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     Sabotage {
         guard: "promise_exclusive",
         without: "an elector supports two nodes at once",
-        drill: "put electors between two claimants",
+        drill: "let a candidate ask electors whose promises to the holder are still in force",
         shown: shown_in("one-promise-at-a-time"),
         caught_by: &["fence_excludes"],
         rules: Rules {
@@ -59,8 +59,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "promise_waits_after_start",
-        without: "an elector that has just started promises what it may have promised to another",
-        drill: "restart an elector of a holder that is cut off, and let another ask it",
+        without: "a restarted elector makes new promises while its earlier ones may still be in force",
+        drill: "partition the holder, restart an elector, and let another candidate ask for its promise",
         shown: shown_in("restarted-elector"),
         caught_by: &["fence_excludes"],
         disk: |found| {
@@ -71,8 +71,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "waivers_of_all",
-        without: "an elector that has restarted takes one waiver for those of all, though the holder has sent none",
-        drill: "restart an elector of a holder that is cut off, and let another ask it",
+        without: "a restarted elector stops waiting after the first waiver, without the holder's waiver",
+        drill: "partition the holder, restart an elector, and let another candidate ask for its promise",
         shown: shown_in("restarted-elector"),
         caught_by: &["fence_excludes"],
         rules: Rules {
@@ -90,7 +90,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "promise_length_stored",
-        without: "an elector that starts with a shorter fence_z forgets how long its promises of earlier run",
+        without: "an elector that restarts with a shorter fence_z forgets how long its earlier promises last",
         drill: "shorten fence_z and restart an elector right after a promise",
         shown: shown_in("fence-forgotten"),
         caught_by: &["fence_excludes"],
@@ -102,8 +102,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "promise_length_told",
-        without: "a holder relies on promises for as long as its own fence_z says, though the electors' is shorter",
-        drill: "roll out a shorter fence_z and cut the holder off that does not have it yet",
+        without: "a holder relies on promises for its own fence_z, even if the electors' is shorter",
+        drill: "roll out a shorter fence_z, and partition the holder while it still has the old value",
         shown: shown_in("fence-differs"),
         caught_by: &["fence_excludes"],
         rules: Rules {
@@ -114,8 +114,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "epoch_stored_first",
-        without: "an elector answers before its disk has the epoch, and forgets it with its power",
-        drill: "slow the electors' disks, and kill them right after a promotion",
+        without: "an elector replies before the epoch is durable, and forgets the epoch after a power loss",
+        drill: "slow down the electors' disks, and kill the electors right after a promotion",
         shown: shown_in("epoch-on-disk"),
         caught_by: &["epochs_once"],
         rules: Rules {
@@ -130,8 +130,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "epoch_never_regresses",
-        without: "a majority supports an epoch that another node held before",
-        drill: "let claimants take turns while their electors come and go",
+        without: "electors grant an epoch that another node has already held",
+        drill: "let candidates take over in turn while their electors fail and return",
         shown: shown_in("epochs-rise"),
         caught_by: &["epochs_once"],
         rules: Rules {
@@ -148,8 +148,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "fence_from_sending",
-        without: "a holder relies on a promise for longer than the elector, as if it counted from when the answer came",
-        drill: "hold an elector's answers up for almost a fence",
+        without: "a holder relies on a promise after it has expired, as if it were timed from the reply",
+        drill: "delay an elector's replies by almost fence_z",
         shown: shown_in("late-promise"),
         caught_by: &["fence_excludes"],
         rules: Rules { relied_on_percent: 200, ..Rules::PROTOCOL },
@@ -157,8 +157,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "claim_pauses",
-        without: "two claimants that share the electors keep each other's promises from running out",
-        drill: "let two of four electors claim at once",
+        without: "two candidates that split the vote retry before promises expire, and block each other",
+        drill: "let two of four electors ask for promises at the same time",
         shown: shown_in("two-halves-ask"),
         caught_by: &["issuer_seals"],
         rules: Rules { claim_pause_percent: (25, 25), ..Rules::PROTOCOL },
@@ -166,8 +166,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "unable_asks_nothing",
-        without: "a holder whose disk failed has its lease renewed for ever",
-        drill: "fill the disk of a holder that has a fence",
+        without: "a holder whose disk has failed keeps renewing its lease",
+        drill: "fill the holder's disk in a cluster with fencing",
         shown: shown_in("unable-holder"),
         caught_by: &["unable_asks_nothing"],
         rules: Rules { intent: |role, _, decision| intent(role, Ok(()), decision), ..Rules::PROTOCOL },

@@ -17,7 +17,7 @@ const GOSSIP: Sabotage = Sabotage::of("gossip");
 pub(super) const TABLE: &[Sabotage] = &[
     Sabotage {
         guard: "mac_checked",
-        without: "whoever writes a member's name into a frame is believed",
+        without: "a node accepts frames without verifying their MAC",
         drill: "forge frames in a member's name",
         shown: shown_in("forged-frames"),
         caught_by: &["frames_authentic"],
@@ -32,7 +32,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "mac_covers_incarnation",
-        without: "a bit flipped on the way makes a frame one of another boot",
+        without: "the MAC omits the incarnation, so a bit flip attributes a frame to another boot",
         drill: "flip bits in the frames of a link",
         shown: shown_in("corrupted-heads"),
         caught_by: &["frames_authentic"],
@@ -41,7 +41,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "cluster_checked",
-        without: "nodes of another cluster with the same secret are taken in as members",
+        without: "a node accepts members of another cluster that has the same secret",
         drill: "let a node of another cluster with the same secret push to this one",
         shown: shown_in("other-cluster"),
         caught_by: &["frames_authentic"],
@@ -56,8 +56,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "own_origin_refused",
-        without: "a node merges what another host sends in its name",
-        drill: "run two hosts with one node id, each a seed of the other",
+        without: "a node merges frames that another host sends under the same node id",
+        drill: "run two hosts with the same node id, each a seed of the other",
         shown: shown_in("duplicate-node-id"),
         caught_by: &["frames_authentic"],
         rules: Rules { judge: |_, mark, header| Freshness::of(&nobody(), mark, header), ..Rules::PROTOCOL },
@@ -65,7 +65,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "replay_check",
-        without: "a frame that was seen before is accepted again",
+        without: "a node accepts replayed frames",
         drill: "replay frames of a running node",
         shown: shown_in("replay-after-restart"),
         caught_by: &["seq_monotone"],
@@ -81,7 +81,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "replay_before_payload",
-        without: "a replayed frame is parsed whole before it is dropped",
+        without: "a node parses the payload of a replayed frame before dropping it",
         drill: "replay frames of a running node over the full wire",
         shown: shown_on_bytes("replay-after-restart"),
         caught_by: &["refused_unread"],
@@ -90,8 +90,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "watermark_only_accepted",
-        without: "a refused frame lifts its sender's watermark",
-        drill: "kill a node, restart it two hours back at a new address, replay old frames of it while the note holds",
+        without: "a frame that the reap memory refuses still advances its sender's replay watermark",
+        drill: "restart a pruned node at a new address with its clock set back, and replay its old frames",
         shown: shown_in("replay-does-not-blind"),
         caught_by: &["no_false_replay", "views_agree"],
         rules: Rules { lifts_watermark: |_| true, ..Rules::PROTOCOL },
@@ -99,8 +99,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "watermark_reaped",
-        without: "a forgotten member's watermark stays and refuses its return",
-        drill: "kill a node, wait until it is reaped, restart it two hours back",
+        without: "a pruned member's replay watermark is kept, and blocks its return with an earlier clock",
+        drill: "kill a node, wait until it is pruned, and restart it with its clock set back",
         shown: shown_in("reaped-return"),
         caught_by: &["no_false_replay", "views_agree"],
         rules: Rules {
@@ -112,10 +112,10 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "watermark_expires",
-        without: "the watermark of a sender that never had a record stays for good",
-        drill: "a peer with the secret pushes documents in which it does not occur itself",
+        without: "the replay watermark of a sender without a member record never expires",
+        drill: "a peer that has the secret pushes documents without its own record",
         uncaught: Some(
-            "every node pushes its own record, so a sender that is accepted has a record, and its watermark goes with that; the tests of the watermarks show the rule",
+            "every node pushes its own record, and its watermark is deleted with that record; unit tests of the watermarks cover the rule",
         ),
         rules: Rules {
             timing: |config| Timing { watermark: Duration::MAX, ..config.timing() },
@@ -125,8 +125,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "left_beats_alive",
-        without: "an alive record undoes a farewell of the same boot",
-        drill: "stop a node gracefully: its farewell must not lose to alive records",
+        without: "an alive record can override a tombstone of the same incarnation",
+        drill: "stop a node gracefully while its alive records are still being gossiped",
         shown: shown_in("graceful-leave"),
         caught_by: &["dead_leaves_view", "farewell_heard"],
         rules: Rules {
@@ -141,10 +141,10 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "address_breaks_ties",
-        without: "of two records at one incarnation a node keeps the one that came first",
-        drill: "two boots at one incarnation and two addresses",
+        without: "of two records that differ in address but not incarnation, a node keeps the first",
+        drill: "two boots of a node with the same incarnation and different addresses",
         uncaught: Some(
-            "whoever is told of its own incarnation elsewhere outranks both records, before or after they meet; the tests of the merge show the rule",
+            "the member refutes its own incarnation at another address, which supersedes both records; unit tests of the merge cover the rule",
         ),
         rules: Rules {
             supersedes: |new, present| {
@@ -157,8 +157,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "bounds",
-        without: "tables take whatever they are sent",
-        drill: "let two nodes make forty counters each",
+        without: "a node's tables have no size limit",
+        drill: "create forty counters on each of two nodes",
         shown: shown_in("too-many-counters"),
         caught_by: &["tables_bounded"],
         rules: Rules { room: |_| usize::MAX, ..Rules::PROTOCOL },
@@ -166,8 +166,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "suspicion",
-        without: "silence takes nobody out of a view",
-        drill: "kill a node and wait for a suspicion timeout",
+        without: "a silent member is never marked down",
+        drill: "kill a node and wait for the suspicion timeout",
         shown: shown_in("kill-suspicion"),
         caught_by: &["view_no_down", "dead_leaves_view"],
         rules: Rules {
@@ -182,8 +182,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "silence_only",
-        without: "a connection that breaks takes its peer out of the view",
-        drill: "restart a node within a suspicion timeout over the full wire: its connections break",
+        without: "a broken connection removes its peer from the view",
+        drill: "restart a node within the suspicion timeout, which breaks its connections",
         shown: shown_on_bytes("leave-to-a-stranger"),
         caught_by: &["silence_alone"],
         rules: Rules { link_broke: Node::presume_silent, ..Rules::PROTOCOL },
@@ -191,8 +191,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "heard_to_enter",
-        without: "a member is in view as soon as somebody speaks of it",
-        drill: "let three nodes start: two of them hear of the third before they hear it",
+        without: "a member enters the view on another node's report, before it is heard",
+        drill: "start a chain of nodes, which learn of some members before hearing them",
         shown: shown_in("converge-chain"),
         caught_by: &["view_no_down"],
         rules: Rules { hearsay_enters: true, ..Rules::PROTOCOL },
@@ -200,8 +200,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "heard_outranks_hearsay",
-        without: "a record that others wrote hides a member that is still heard",
-        drill: "cut one way for longer than a tombstone window: the deaf side records healthy members as left",
+        without: "another node's tombstone hides a member that is still heard",
+        drill: "cut all links to a node until it records healthy members as left",
         shown: shown_in("deaf-node"),
         caught_by: &["left_by_own_word"],
         rules: Rules { is_gone: |said_goodbye, recorded| said_goodbye || recorded, ..Rules::PROTOCOL },
@@ -209,7 +209,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "farewell_obeyed",
-        without: "a member that said goodbye stays in view until it is silent",
+        without: "a member that said goodbye stays in the view until the suspicion timeout",
         drill: "stop a node gracefully",
         shown: shown_in("graceful-leave"),
         caught_by: &["farewell_heard", "dead_leaves_view"],
@@ -218,8 +218,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "stale_frames_unheard",
-        without: "a frame of an earlier boot counts as a sign of life",
-        drill: "restart a node three times, each further back, while one link to it is cut",
+        without: "a frame with an incarnation below the member's record counts as a heartbeat",
+        drill: "restart a node with its clock set back while it cannot hear its peers",
         shown: shown_in("deaf-return"),
         caught_by: &["view_no_down"],
         rules: Rules { is_heard: |_, _| true, ..Rules::PROTOCOL },
@@ -227,8 +227,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "adoption_restarts",
-        without: "a member is buried again as soon as it has refuted, since its old silence still counts",
-        drill: "cut one way for longer than a tombstone window: the deaf side buries the member again with every incarnation",
+        without: "a refutation does not reset the silence timer, so the member is buried again at once",
+        drill: "cut all links to a node for longer than a tombstone window, so that it buries its peers",
         shown: shown_in("deaf-node"),
         caught_by: &["silence_alone"],
         rules: Rules { refreshed_at: |heard, _| heard, ..Rules::PROTOCOL },
@@ -236,8 +236,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "late_round_restarts",
-        without: "a node that was held up blames the silence on its peers",
-        drill: "pause a node for longer than a suspicion timeout",
+        without: "a node that resumes after a pause counts the pause as its peers' silence",
+        drill: "pause a node for longer than the suspicion timeout",
         shown: shown_in("pause"),
         caught_by: &["late_round"],
         rules: Rules {
@@ -248,8 +248,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "silent_converted",
-        without: "a member that fell silent is never recorded as left",
-        drill: "kill a node and wait for a tombstone window",
+        without: "a silent member is never recorded as left",
+        drill: "cut all links from a node for longer than a tombstone window",
         shown: shown_in("mute-node"),
         caught_by: &["silent_buried"],
         rules: Rules {
@@ -260,7 +260,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "incarnation_in_ms",
-        without: "boots within one second begin with one incarnation",
+        without: "incarnations count seconds, so two boots in the same second share an incarnation",
         drill: "boot a node",
         shown: shown_in("converge-2"),
         caught_by: &["incarnation_from_clock"],
@@ -273,7 +273,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     Sabotage {
         guard: "refutation",
         without: "a node does not correct stale records about itself",
-        drill: "restart a node two hours back: peers hold its old record and replay-drop its frames",
+        drill: "restart a node with its clock set back, so that its peers drop its frames as replays",
         shown: shown_in("clock-back-restart"),
         caught_by: &["views_agree", "documents_agree"],
         rules: Rules { refutes: |_, _| false, ..Rules::PROTOCOL },
@@ -281,8 +281,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "refutation_outranks",
-        without: "a node refutes from where it stands, which may be far below what it was told",
-        drill: "restart a node two hours back",
+        without: "a refutation counts up from the node's own incarnation, and may stay below the record",
+        drill: "restart a node with its clock two hours back",
         shown: shown_in("clock-back-restart"),
         caught_by: &["views_agree", "documents_agree"],
         rules: Rules { refutes_to: |_, from, leap| from.above(leap), ..Rules::PROTOCOL },
@@ -290,8 +290,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "refutation_leaps",
-        without: "a boot refutes its way to where the boot before it went, and what it says there is dropped as a replay",
-        drill: "restart a node back in time while a peer is paused, kill it and restart it as the peer wakes",
+        without: "two boots refute to the same incarnation, so the second's frames are dropped as replays",
+        drill: "restart a node twice with its clock set back, so that both boots refute the same record",
         shown: shown_in("refutes-to-the-same-incarnation"),
         caught_by: &["views_agree"],
         rules: Rules { refutation_leap_max: 0, ..Rules::PROTOCOL },
@@ -299,8 +299,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "refutation_pushed",
-        without: "a refutation waits for the next round",
-        drill: "restart a node two hours back",
+        without: "a refutation is not pushed until the next round",
+        drill: "restart a node with its clock two hours back",
         shown: shown_in("clock-back-restart"),
         caught_by: &["refutation_told"],
         rules: Rules { refutations_wait: true, ..Rules::PROTOCOL },
@@ -308,8 +308,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "seq_restarts",
-        without: "a raised incarnation goes on with the numbers of the one before",
-        drill: "cut a node off for longer than a tombstone window: it refutes after many frames",
+        without: "a refutation does not reset the sequence number",
+        drill: "partition a node for longer than a tombstone window, so that it refutes after many frames",
         shown: shown_in("partition-past-the-record"),
         caught_by: &["refutation_told"],
         rules: Rules { first_seq: |before| before, ..Rules::PROTOCOL },
@@ -317,8 +317,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "refutation_limited",
-        without: "a node refutes as often as it is told something",
-        drill: "run two hosts with one node id",
+        without: "refutations are not rate-limited",
+        drill: "run two hosts with the same node id",
         shown: shown_in("duplicate-node-id"),
         caught_by: &["incarnation_rises"],
         rules: Rules {
@@ -333,8 +333,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "echo_exempt",
-        without: "a node refutes its own record whenever a peer sends it back",
-        drill: "let three nodes start: each hears its own record and refutes it",
+        without: "a node refutes its own current record whenever a peer sends it back",
+        drill: "start three nodes, each of which receives its own record from the others",
         shown: shown_in("converge-3"),
         caught_by: &["incarnation_rises"],
         rules: Rules { refutes: |_, _| true, ..Rules::PROTOCOL },
@@ -342,8 +342,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "duplicates_reported",
-        without: "two hosts share an id and nobody is told",
-        drill: "run two hosts with one node id",
+        without: "a duplicate node id is not reported",
+        drill: "run two hosts with the same node id",
         shown: shown_in("duplicate-node-id"),
         caught_by: &["duplicate_told"],
         rules: Rules { duplicates_untold: true, ..Rules::PROTOCOL },
@@ -351,8 +351,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "leave_recorded",
-        without: "a leave of a member without a record is forgotten at once",
-        drill: "stop a node that its peer, just restarted, does not know, so that the leave overtakes the final push",
+        without: "a leave message from an unknown member creates no tombstone",
+        drill: "stop a node just after its peer restarts, so that the leave overtakes the final push",
         shown: shown_in("leave-to-a-stranger"),
         caught_by: &["farewell_heard"],
         rules: Rules {
@@ -366,10 +366,10 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "leave_obeys_notes",
-        without: "an old leave writes a tombstone for a member that was forgotten long ago",
-        drill: "stop a node, wait until it is reaped, and let its leave come once more without the push before it",
+        without: "a replayed leave message creates a tombstone for a member that was already pruned",
+        drill: "stop a node, wait until it is pruned, and replay its leave without the final push",
         uncaught: Some(
-            "a leave is captured, held and replayed behind its final push, which the reap memory answers with a tombstone of its own; the tests of the node show the rule",
+            "drills replay a leave only after its final push, which already creates a tombstone; unit tests of the node cover the rule",
         ),
         rules: Rules {
             first_record: |told, noted, teller| {
@@ -386,8 +386,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "tombstone_restamped",
-        without: "a second departure is forgotten with the first, before everybody has heard of it",
-        drill: "stop a node, start it and stop it again before its first round, half a tombstone window later",
+        without: "a second departure does not restart the tombstone window, so its tombstone expires early",
+        drill: "stop a node, restart it within the tombstone window, and stop it before its first round",
         shown: shown_in("left-twice"),
         caught_by: &["tombstones_kept"],
         rules: Rules { tombstone_since: |before, now, _| before.unwrap_or(now), ..Rules::PROTOCOL },
@@ -395,8 +395,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "heard_tombstone_kept",
-        without: "a member is forgotten while it is still heard, so nobody can tell it that others buried it",
-        drill: "cut a node off from hearing anybody and from being heard by one, for two tombstone windows",
+        without: "a member's tombstone is pruned while the member is still heard and has yet to refute it",
+        drill: "cut all links to a node and one link from it, for two tombstone windows",
         shown: shown_in("heard-tombstone"),
         caught_by: &["tombstones_kept"],
         rules: Rules { is_pruned: |_| true, ..Rules::PROTOCOL },
@@ -404,8 +404,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "tombstones_pushed",
-        without: "nobody tells a member that it is recorded as left",
-        drill: "kill a node for longer than a tombstone window, restart it two hours back without seeds",
+        without: "tombstones are not pushed to the members that could refute them",
+        drill: "restart a node that has a tombstone, with its clock set back and without seeds",
         shown: shown_in("tombstone-refuted"),
         caught_by: &["views_agree", "counters_exact"],
         rules: Rules {
@@ -420,8 +420,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "seeds_kept",
-        without: "a node that knows anybody pushes to its seeds no more",
-        drill: "cut two pairs apart until each has forgotten the other",
+        without: "a node stops pushing to its seeds once it knows another member",
+        drill: "partition two pairs of nodes until each pair has pruned the other",
         shown: shown_in("forgotten-by-pairs"),
         caught_by: &["views_agree"],
         rules: Rules {
@@ -435,8 +435,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "reap_memory",
-        without: "a forgotten member comes back with any old record",
-        drill: "kill a node, wait until it is reaped, replay old frames of it",
+        without: "any stale record brings a pruned member back",
+        drill: "kill a node, wait until it is pruned, and replay its old frames",
         shown: shown_in("replay-after-reap"),
         caught_by: &["records_monotone"],
         rules: Rules {
@@ -447,8 +447,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "notes_yield",
-        without: "a note refuses a member for as long as it lasts, whatever its incarnation",
-        drill: "kill a node, wait until it is reaped, restart it",
+        without: "the reap memory refuses a pruned member even at a higher incarnation",
+        drill: "kill a node, wait until it is pruned, and restart it",
         shown: shown_in("return-above-the-note"),
         caught_by: &["records_monotone"],
         rules: Rules { note_refuses: |_, _| true, ..Rules::PROTOCOL },
@@ -456,8 +456,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "refused_return_answered",
-        without: "a return that the reap memory refuses is not answered",
-        drill: "kill a node, wait until it is reaped, restart it two hours back at a new address",
+        without: "a returning member that the reap memory refuses is sent no tombstone to refute",
+        drill: "kill a node, wait until it is pruned, and restart it with its clock set back",
         shown: shown_in("reaped-return"),
         caught_by: &["views_agree"],
         rules: Rules {
@@ -469,8 +469,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "answer_elsewhere",
-        without: "a refused return is answered at the address that the first frame named, though that may be an old one",
-        drill: "kill a node, restart it two hours back at a new address, replay old frames of it while the note holds",
+        without: "a refused return is answered only at the address in its first frame, which may be stale",
+        drill: "restart a pruned node at a new address with its clock set back, and replay its old frames",
         shown: shown_in("replay-does-not-blind"),
         caught_by: &["views_agree"],
         rules: Rules {
@@ -481,8 +481,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "rumours_pushed",
-        without: "where a forgotten member is said to live is nowhere to push to",
-        drill: "two nodes without a seed between them prune each other while a third, restarted, knows both",
+        without: "a node does not push to a pruned member that a third node reports as alive",
+        drill: "let two nodes with no seed between them prune each other while a third node knows both",
         shown: shown_in("two-notes-and-no-seed"),
         caught_by: &["views_agree"],
         rules: Rules {
@@ -493,8 +493,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "cell_per_boot",
-        without: "all boots of a node count into one cell",
-        drill: "increment on both boots of a killed node",
+        without: "all boots of a node increment the same counter cell",
+        drill: "increment a counter before and after a node is killed and restarted",
         shown: shown_in("kill-restart"),
         caught_by: &["cell_single_writer", "cell_follows_boot"],
         rules: Rules { cell: |_, _, _| Incarnation(0), ..Rules::PROTOCOL },
@@ -502,8 +502,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "cell_kept",
-        without: "every refutation begins a new cell",
-        drill: "restart a node two hours back: it refutes what its peers hold of it",
+        without: "every refutation starts a new counter cell",
+        drill: "restart a node with its clock two hours back, so that it refutes its old record",
         shown: shown_in("clock-back-restart"),
         caught_by: &["cell_follows_boot"],
         rules: Rules { cell: |_, raised, _| raised, ..Rules::PROTOCOL },
@@ -511,8 +511,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "cell_renewed",
-        without: "a boot goes on with its first cell, though another boot may have begun with the same",
-        drill: "cut a node off until it is recorded as left at its first incarnation",
+        without: "a node keeps its counter cell after refuting its boot incarnation, which may be shared",
+        drill: "partition a node until it is recorded as left at its boot incarnation",
         shown: shown_in("partition-past-the-record"),
         caught_by: &["cell_follows_boot"],
         rules: Rules { cell: |before, _, _| before, ..Rules::PROTOCOL },
@@ -520,8 +520,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "cells_merge_by_max",
-        without: "cells are added up with every push that holds them",
-        drill: "increment at two nodes and let them exchange documents",
+        without: "counter cells merge by sum instead of maximum, so every push is counted again",
+        drill: "increment a counter on two nodes and let them exchange documents",
         shown: shown_in("converge-3"),
         caught_by: &["counter_bounded", "counters_exact"],
         rules: Rules { merge_cells: u64::saturating_add, ..Rules::PROTOCOL },
@@ -529,8 +529,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "later_beat",
-        without: "in a large cluster old news of a member counts as a sign of life, too",
-        drill: "kill one of more than eight nodes",
+        without: "in a large cluster, a stale relayed heartbeat counts as a new one",
+        drill: "kill one node in a cluster of more than eight",
         shown: shown_in("large-comings-and-goings"),
         caught_by: &["dead_leaves_view"],
         rules: Rules { is_later_beat: |_, _| true, ..Rules::PROTOCOL },
@@ -538,7 +538,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "folded_when_told",
-        without: "a node folds its earlier boots before others have said what they know of them",
+        without: "a node folds its earlier boots before it has received every member's counts for them",
         drill: "restart a node that cannot hear one of its peers",
         shown: shown_in("counts-that-one-peer-knows"),
         caught_by: &["folded_when_told"],
@@ -547,7 +547,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "push_jitter",
-        without: "rounds keep one pace, exactly",
+        without: "the push interval has no jitter",
         drill: "let two nodes run for twenty rounds without increments",
         shown: shown_in("kill-restart"),
         caught_by: &["rounds_paced"],
@@ -556,8 +556,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "nudge_floor",
-        without: "every increment is pushed by itself",
-        drill: "increment at one node several times in a quarter of a push interval",
+        without: "every increment triggers its own push, with no rate limit",
+        drill: "increment a counter on one node several times within a quarter of a push interval",
         shown: shown_in("graceful-leave"),
         caught_by: &["nudges_spaced"],
         rules: Rules {
@@ -568,8 +568,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "frame_cap",
-        without: "a node sends documents that no frame may hold",
-        drill: "fill the document with cells until a push is above 65,536 bytes",
+        without: "a node sends frames that exceed the size limit",
+        drill: "fill the document with cells until a push exceeds 65,536 bytes",
         shown: shown_in("oversized-document"),
         caught_by: &["frame_cap"],
         rules: Rules { frame_bytes_max: usize::MAX, ..Rules::PROTOCOL },
@@ -577,7 +577,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "parts_take_turns",
-        without: "every part of a document that has outgrown the frame begins where the first did, and the rest never arrives",
+        without: "a node always sends the first part of an oversized document, and never the rest",
         drill: "fill the document with cells until it outgrows the frame, and restart a node",
         shown: shown_in("oversized-document"),
         caught_by: &["counters_exact"],

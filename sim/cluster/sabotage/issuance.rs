@@ -22,7 +22,7 @@ const ISSUANCE: Sabotage = Sabotage::of("issuance");
 pub(super) const TABLE: &[Sabotage] = &[
     Sabotage {
         guard: "seal_after_catch_up",
-        without: "a node that has just started seals on what its own disk remembers",
+        without: "a node that has just started seals before it has caught up with its peers",
         drill: "start a cluster, or restart an issuer that was replaced",
         shown: shown_in("failover-drill"),
         caught_by: &["seals_caught_up"],
@@ -34,32 +34,32 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "return_waits",
-        without: "an issuer that returns seals as soon as one node has answered, which may not know of its successor",
-        drill: "stop the issuer, and start it again before everybody has pulled from its successor",
+        without: "a returning issuer seals after one peer's answer, which may lack the successor's rows",
+        drill: "stop the issuer, and restart it before all nodes have pulled from its successor",
         shown: shown_in("returns-and-seals"),
         caught_by: &["seals_caught_up"],
         ..ISSUANCE
     },
     Sabotage {
         guard: "successor_answers_late",
-        without: "an issuer that returns is told that there is no later row, by the node that is writing one",
-        drill: "stop the issuer, and start it again while the first row of its successor waits for the disk",
+        without: "a successor that is writing its first row tells the old issuer that no later row exists",
+        drill: "stop the issuer, and restart it while its successor's first row is being written to disk",
         shown: shown_in("returns-during-the-first-row"),
         caught_by: &["seals_caught_up"],
         ..ISSUANCE
     },
     Sabotage {
         guard: "goodbye_ends_with_rows",
-        without: "a node that has not heard the issuer return replaces it while its new rows arrive",
-        drill: "restart the issuer, and cut the way to the first in rank after its goodbye",
+        without: "a node that missed the issuer's return replaces it, although its new rows are arriving",
+        drill: "restart the issuer, and cut its link to the first-ranked candidate after its goodbye",
         shown: shown_in("goodbye-and-new-rows"),
         caught_by: &["promoted_by_rule", "promoted_in_silence"],
         ..ISSUANCE
     },
     Sabotage {
         guard: "resume_from_shared_tip",
-        without: "a successor goes on from its own last row, whatever others sealed since",
-        drill: "kill the issuer until another took over",
+        without: "a successor continues from its own last row instead of the tip",
+        drill: "kill the issuer until another node takes over",
         shown: shown_in("failover-drill"),
         caught_by: &["seals_above_tip"],
         rules: Rules {
@@ -70,7 +70,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "clock_checked",
-        without: "a node whose clock is an hour ahead seals an hour ahead, and everybody waits for that hour",
+        without: "a node whose clock is ahead seals future windows, which stalls issuance until that time",
         drill: "step the issuer's wall clock forward by an hour in a cluster of three",
         shown: shown_in("clock-forward-issuer"),
         caught_by: &["seals_by_sane_clock"],
@@ -85,8 +85,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "gap_explained",
-        without: "a machine that boots with a clock two hours ahead seals two hours ahead",
-        drill: "cut the issuer off, and restart its machine with a clock that is hours ahead",
+        without: "a node that boots with its clock ahead seals without waiting for the time to be confirmed",
+        drill: "partition the issuer, and reboot its machine with the clock two hours ahead",
         shown: shown_in("boots-before-the-network"),
         caught_by: &["seals_by_sane_clock"],
         rules: Rules {
@@ -100,8 +100,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "future_set_aside",
-        without: "rows that were sealed by a wrong clock stop everybody until their time comes",
-        drill: "let a lone node seal by a clock that is ahead, set it right, and let others join",
+        without: "rows from the future raise the tip, which stalls issuance until their time arrives",
+        drill: "let a lone node seal with its clock ahead, correct the clock, and add other nodes",
         shown: shown_in("sealed-before-its-clock-was-right"),
         caught_by: &["issuer_seals", "tip_in_time"],
         rules: Rules { horizon: |_, _| None, ..Rules::PROTOCOL },
@@ -109,7 +109,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "own_clock_judges_nobody",
-        without: "a new node whose clock is behind takes everybody's rows for rows from the future",
+        without: "a new node whose clock is behind sets valid rows aside as rows from the future",
         drill: "start a new node with its clock behind, and let it reach the issuer later",
         shown: shown_in("new-node-behind"),
         caught_by: &["only_future_aside"],
@@ -121,8 +121,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "clock_trusted_late",
-        without: "the last node that is left waits for ever for a clock that confirms its own",
-        drill: "kill all nodes but one for good, and reboot the machine of that one",
+        without: "the last surviving node waits indefinitely for a peer to confirm its clock",
+        drill: "permanently kill all nodes but one, and reboot the survivor's machine",
         shown: shown_in("last-one-left"),
         caught_by: &["issuer_seals"],
         rules: Rules {
@@ -133,8 +133,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "one_seal_in_flight",
-        without: "a node seals the next row before it knows what became of the last",
-        drill: "let the issuer's writes hang",
+        without: "a node seals the next row while the previous write is still pending",
+        drill: "stall the issuer's disk writes",
         shown: shown_in("disk-stalled"),
         caught_by: &["seals_one_by_one"],
         rules: Rules {
@@ -145,8 +145,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "demotion",
-        without: "a node that was issuer once goes on as such, whoever holds the lease",
-        drill: "pause the issuer until another took over",
+        without: "a former issuer keeps sealing although another node holds the lease",
+        drill: "pause the issuer until another node takes over",
         shown: shown_in("issuer-paused"),
         caught_by: &["sealed_by_issuer"],
         rules: Rules {
@@ -160,8 +160,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "rows_merged",
-        without: "of two rows for one window each node keeps the one that came first",
-        drill: "cut the issuer off until another took over, and heal",
+        without: "of two rows for the same window, each node keeps the one that it received first",
+        drill: "partition the issuer until another node takes over, then heal the partition",
         shown: shown_in("isolated-issuer"),
         caught_by: &["one_row_a_window", "spines_agree"],
         rules: Rules { row_wins: |_, _| false, ..Rules::PROTOCOL },
@@ -169,8 +169,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "lowest_id_holds",
-        without: "of two issuers of one epoch the one that sealed last holds it, on each node another",
-        drill: "let two sides of a cut promote at one epoch, and heal",
+        without: "within an epoch, the highest window decides the lease, so nodes disagree on the holder",
+        drill: "let both sides of a partition promote a node to the same epoch, then heal the partition",
         shown: shown_in("endless-duel"),
         caught_by: &["fold_exact", "leases_agree"],
         rules: Rules {
@@ -184,7 +184,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "stream_per_boot",
-        without: "a node that lost its rows numbers the next ones alike",
+        without: "a node that has lost its rows reuses their sequence numbers",
         drill: "kill the issuer, replace its disk and restart it",
         shown: shown_in("lost-disk"),
         caught_by: &["numbers_once"],
@@ -193,7 +193,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "direct_after_push",
-        without: "a message of a boot that no document has told of is taken, and lifts the watermark of its sender",
+        without: "a message from a boot that no push has announced advances the sender's replay watermark",
         drill: "restart a node twice within a push interval, the second time with its clock set back",
         shown: shown_in("a-message-ahead-of-its-push"),
         caught_by: &["views_agree"],
@@ -202,8 +202,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "audit_by_windows",
-        without: "an audit adds rows up, so a window covered twice is issued twice",
-        drill: "cut the issuer off until another took over, and heal",
+        without: "the audit adds up rows, so a window that two rows cover is counted twice",
+        drill: "partition the issuer until another node takes over, then heal the partition",
         shown: shown_in("isolated-issuer"),
         caught_by: &["audit_exact"],
         rules: Rules {
@@ -218,8 +218,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "exceptions_kept",
-        without: "an old row that covers fewer windows than its neighbours is taken for one of them",
-        drill: "let the issuer miss some windows, and go on until those rows are old",
+        without: "compaction treats an irregular old row as a repeat of its predecessor",
+        drill: "let the issuer miss some windows, and run until those rows are compacted",
         shown: shown_in("old-rows"),
         caught_by: &["numbers_once"],
         rules: Rules {
@@ -230,8 +230,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "role_derived",
-        without: "a successor that restarts is the replica that its configuration makes it, and nobody is issuer",
-        drill: "kill the issuer, and restart its successor once it sealed",
+        without: "a successor restarts as a replica although it holds the lease, so no node issues",
+        drill: "kill the issuer, and restart its successor after it has sealed",
         shown: shown_in("successor-restarts"),
         caught_by: &["holder_is_issuer"],
         rules: Rules {
@@ -246,8 +246,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "fold_at_once",
-        without: "rows that a stalled disk has not taken are not believed, and an issuer that was replaced goes on",
-        drill: "stall the issuer's disk until another took over",
+        without: "received rows affect the lease only once durable, so a stalled disk delays a demotion",
+        drill: "stall the issuer's disk until another node takes over",
         shown: shown_in("disk-stalled"),
         caught_by: &["fold_exact"],
         rules: Rules {
@@ -265,8 +265,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "durable_before_sent",
-        without: "rows are passed on that the disk has not taken, and may never take",
-        drill: "slow the disk of a replica that others pull from",
+        without: "a node sends rows to its peers before they are durable",
+        drill: "slow down the disk of a replica that other nodes pull from",
         shown: shown_in("slow-relay"),
         caught_by: &["durable_first"],
         rules: Rules {
@@ -283,8 +283,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "calendars_apart",
-        without: "a node takes rows whose windows mean other times, and may find its own below them for years",
-        drill: "let a node of another issuance, with the same secret, seal alone and then meet the others",
+        without: "a node accepts rows from peers with a different window width or genesis time",
+        drill: "let a node with the same secret but other window settings seal alone, then join the others",
         shown: shown_in("another-issuance"),
         caught_by: &["calendars_apart"],
         rules: Rules {
@@ -297,8 +297,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "outvoted_yields",
-        without: "a node that was forgotten when fencing was rolled out issues beside a fenced issuer",
-        drill: "let one node of three have no fencing, and cut it off",
+        without: "a node that was missed in the rollout of fencing issues alongside the fenced issuer",
+        drill: "configure one of three nodes without fencing, and cut it off from the issuer",
         shown: shown_in("unfenced-node"),
         caught_by: &["outvoted_seals_nothing"],
         rules: Rules {
@@ -311,8 +311,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "missing_rows_hold",
-        without: "a node issues from the few rows that it got before their last owner died",
-        drill: "let a node join a long spine over slow links, and kill everybody else on the way",
+        without: "a node starts issuing although it knows that rows are missing",
+        drill: "kill the only node that has all rows while its peers are catching up",
         shown: shown_in("last-owner-dies"),
         caught_by: &["begins_complete"],
         rules: Rules { waits_for_rows: |_, _| false, ..Rules::PROTOCOL },
@@ -320,8 +320,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "missing_told",
-        without: "a node does not know how much more there was to get from a peer that died",
-        drill: "let a node join a long spine over slow links, and kill everybody else on the way",
+        without: "peers do not report where their streams end, so a node cannot tell that rows are missing",
+        drill: "kill the only node that has all rows while its peers are catching up",
         shown: shown_in("last-owner-dies"),
         caught_by: &["begins_complete"],
         rules: Rules { heads_bytes_max: 0, ..Rules::PROTOCOL },
@@ -329,8 +329,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "missing_kept",
-        without: "a node that restarts forgets what it lacked",
-        drill: "restart a node that lacks rows of a dead peer",
+        without: "a node that restarts forgets which rows are missing",
+        drill: "restart a node that lacks rows from a dead peer",
         shown: shown_in("last-owner-dies"),
         caught_by: &["begins_complete"],
         disk: |found| Recovered { heads: BTreeMap::new(), ..found },
@@ -338,7 +338,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "tail_forgone",
-        without: "nobody takes over from an issuer that died while a node was catching up",
+        without: "a node waits indefinitely for the last rows of a dead issuer, so no node takes over",
         drill: "let a node return after an hour, and kill the issuer a second later",
         shown: shown_in("dies-while-one-catches-up"),
         caught_by: &["issuer_seals"],
@@ -347,8 +347,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "election_boot_grace",
-        without: "a node that has just started takes a silence for its issuer's before it can know",
-        drill: "cut the issuer off right after the start, with a silence shorter than the grace",
+        without: "a node that has just started can promote itself during its boot grace",
+        drill: "partition the issuer right after the start, with silence_z shorter than the boot grace",
         shown: shown_in("grace-outlasts-silence"),
         caught_by: &["promoted_by_rule"],
         rules: Rules {
@@ -359,8 +359,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "grace_after_hold",
-        without: "a node that was held takes its own absence for its issuer's silence, and what it knew then for news",
-        drill: "pause a replica for longer than the silence, and let its network return a little later",
+        without: "a node that resumes after a pause counts the pause as the issuer's silence",
+        drill: "pause a replica for longer than silence_z, and restore its network shortly after it resumes",
         shown: shown_in("woken-replica"),
         caught_by: &["promoted_by_rule"],
         rules: Rules {
@@ -371,8 +371,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "empty_spine_elects_nobody",
-        without: "nodes that start before the configured issuer elect one of themselves",
-        drill: "start a cluster without its issuer",
+        without: "nodes that start before the configured issuer elect another issuer",
+        drill: "start a cluster without its configured issuer",
         shown: shown_in("cold-start"),
         caught_by: &["promoted_by_rule"],
         rules: Rules {
@@ -390,8 +390,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "field_of_one_holds",
-        without: "a node that never heard of anybody makes itself the issuer",
-        drill: "restart a replica alone",
+        without: "a node that has heard no other candidate promotes itself",
+        drill: "restart a replica while all other nodes are down",
         shown: shown_in("lone-survivor"),
         caught_by: &["promoted_by_rule"],
         rules: Rules {
@@ -405,8 +405,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "silence_before_election",
-        without: "an issuer that cannot be asked is replaced while its rows arrive",
-        drill: "cut the way between a replica and its issuer: the rows come by the third node",
+        without: "an issuer that does not answer probes is replaced although its rows still arrive",
+        drill: "cut the link between a replica and the issuer, so that rows arrive through a third node",
         shown: shown_in("replica-cut-from-issuer"),
         caught_by: &["promoted_in_silence"],
         rules: Rules {
@@ -417,8 +417,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "reachable_holder_stands",
-        without: "an issuer that answers and can seal is replaced",
-        drill: "restart an issuer during a silence that another node has seen from its beginning",
+        without: "an issuer that answers probes and can seal is replaced",
+        drill: "restart the issuer after a replica has seen no new rows for some time",
         shown: shown_in("restarted-holder-stands"),
         caught_by: &["promoted_by_rule"],
         rules: Rules {
@@ -429,7 +429,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "unfit_replaced",
-        without: "an issuer that answers and cannot seal is never replaced",
+        without: "an issuer that answers probes but cannot seal is never replaced",
         drill: "fill the issuer's disk",
         shown: shown_in("disk-full"),
         caught_by: &["decided_by_answers"],
@@ -441,8 +441,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "spine_behind_holds",
-        without: "a node promotes itself though another knows more of the spine",
-        drill: "cut the way from the issuer to the first in rank, and silence the issuer",
+        without: "a node promotes itself although a peer reports a higher tip or epoch",
+        drill: "cut the link from the issuer to the first-ranked candidate, and restart the issuer",
         shown: shown_in("behind-the-spine"),
         caught_by: &["promoted_by_rule"],
         rules: Rules {
@@ -453,8 +453,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "unfit_skipped",
-        without: "a candidate that cannot seal becomes the issuer, or is waited for",
-        drill: "stop the wall clock of the first in rank and kill the issuer",
+        without: "an election chooses a candidate that cannot seal",
+        drill: "freeze the wall clock of the first-ranked candidate, and kill the issuer",
         shown: shown_in("unfit-successor"),
         caught_by: &["decided_by_answers", "promoted_by_rule"],
         rules: Rules {
@@ -468,7 +468,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "field_keeps_the_dead",
-        without: "of two nodes the survivor knows no other candidate and stays a replica for ever",
+        without: "dead nodes do not count as candidates, so the survivor of two nodes never takes over",
         drill: "kill the issuer of a cluster of two",
         shown: shown_in("failover-2"),
         caught_by: &["issuer_seals"],
@@ -483,7 +483,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "promotion_lapses",
-        without: "a successor whose disk failed after its promotion stays an issuer that never seals",
+        without: "a successor whose disk fails before its first row keeps its promotion and never seals",
         drill: "let the successor's disk fail between its promotion and its first row",
         shown: shown_in("promotion-lapses"),
         caught_by: &["promotions_lapse"],
@@ -492,8 +492,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "silence_monotonic",
-        without: "a replica whose clock steps forward takes the step for silence",
-        drill: "cut the issuer off for less than silence_z, and step a replica's wall clock forward meanwhile",
+        without: "silence is measured on the wall clock, so a forward step triggers an early election",
+        drill: "partition the issuer for less than silence_z, and step a replica's wall clock forward",
         shown: shown_in("clock-lengthens-silence"),
         caught_by: &["promoted_in_silence"],
         rules: Rules {
@@ -507,8 +507,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "ranked_by_id",
-        without: "whoever sealed most comes first for ever, whatever became of it since",
-        drill: "let an issuer be replaced and return, and kill its successor",
+        without: "candidates are ranked by the number of rows that they sealed instead of by id",
+        drill: "let a replaced issuer return, and kill its successor",
         shown: shown_in("longest-chain"),
         caught_by: &["promoted_by_rule"],
         rules: Rules {
@@ -527,8 +527,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "field_is_heard",
-        without: "a node that never heard of anybody counts those of its list as beaten",
-        drill: "restart a replica alone, whose configuration names the others",
+        without: "configured nodes count as candidates even if never heard, so a lone node promotes itself",
+        drill: "restart a replica whose configuration lists the other nodes, while those are down",
         shown: shown_in("lone-elector"),
         caught_by: &["promoted_by_rule"],
         rules: Rules {

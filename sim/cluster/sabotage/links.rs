@@ -15,8 +15,8 @@ const GOSSIP: Sabotage = Sabotage::of("gossip");
 pub(super) const TABLE: &[Sabotage] = &[
     Sabotage {
         guard: "silent_link_redialled",
-        without: "a connection that carries nothing is kept for as long as it looks open",
-        drill: "make a connection half-open both ways, with a suspicion timeout below two seconds",
+        without: "a connection to a silent peer is never redialled while it appears open",
+        drill: "make the connections between two nodes half-open in both directions",
         shown: shown_in("half-open"),
         caught_by: &["unheard_redialled"],
         rules: Rules {
@@ -27,8 +27,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "dial_backoff",
-        without: "a refused dial is tried again at once",
-        drill: "restart a seed at another port of its host over the full wire, on a short way: the old one refuses every dial",
+        without: "a failed dial is retried without back-off",
+        drill: "move a seed to another port on a low-latency network, so that its old port refuses dials",
         shown: shown_on_bytes("refused-dials"),
         caught_by: &["dials_paced"],
         rules: Rules { dial_backoff_max: Duration::ZERO, ..Rules::PROTOCOL },
@@ -36,8 +36,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "send_queue_bounded",
-        without: "what cannot be written piles up without end",
-        drill: "kill a node for longer than 64 push intervals over the full wire",
+        without: "the send queue grows without limit",
+        drill: "push faster than a high-latency connection can deliver",
         shown: shown_on_bytes("full-pipe"),
         caught_by: &["tables_bounded"],
         rules: Rules { send_queue_frames: usize::MAX, ..Rules::PROTOCOL },
@@ -45,8 +45,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "farewell_first",
-        without: "last words queue behind everything that was not written yet",
-        drill: "stop a node with more pushes under way than a window holds: short intervals, a long way",
+        without: "the final push and the leave message wait behind all other queued frames",
+        drill: "stop a node that has a backlog of pushes on a high-latency connection",
         shown: shown_on_bytes("full-pipe"),
         caught_by: &["farewell_first"],
         rules: Rules { lanes: [Lane::Normal, Lane::Farewell], ..Rules::PROTOCOL },
@@ -54,8 +54,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "departure_bounded",
-        without: "a node that leaves waits for peers that will never answer",
-        drill: "stop a node while it dials a peer that has died, over the full wire",
+        without: "a node that shuts down waits for unreachable peers without a timeout",
+        drill: "stop a node while it dials a dead peer",
         shown: shown_on_bytes("leave-beside-the-dead"),
         caught_by: &["departs_in_time"],
         rules: Rules { departure: Duration::MAX, ..Rules::PROTOCOL },
@@ -63,7 +63,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "inbound_bounded",
-        without: "whoever dials is taken in, without end",
+        without: "a node accepts any number of inbound connections",
         drill: "open more than 128 connections to a node",
         shown: shown_in("flood-silent"),
         caught_by: &["tables_bounded"],
@@ -72,8 +72,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "stranger_displaced",
-        without: "a newcomer is turned away while silent strangers hold every place",
-        drill: "open more than 128 silent connections to a node",
+        without: "new connections are refused while idle, unauthenticated ones hold every slot",
+        drill: "open more than 128 idle connections to a node",
         shown: shown_in("flood-silent"),
         caught_by: &["strangers_make_room"],
         rules: Rules { makes_room: |_| false, ..Rules::PROTOCOL },
@@ -81,8 +81,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "replays_prove_nothing",
-        without: "whoever repeats a captured frame on a connection keeps its place there, and 128 of them keep every peer out",
-        drill: "repeat one captured frame on 128 connections, and restart a peer meanwhile",
+        without: "a replayed frame authenticates its connection, so 128 such connections lock out all peers",
+        drill: "replay one captured frame on more than 128 connections, and restart a peer meanwhile",
         shown: shown_on_bytes("flood-captured"),
         caught_by: &["views_agree"],
         rules: Rules {
@@ -95,8 +95,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "idle_covers_body",
-        without: "a connection that delivers no whole frame is kept, and half a frame holds it for ever",
-        drill: "open a connection, send half a frame and wait for the idle limit",
+        without: "an incomplete frame never times out, and holds its connection open indefinitely",
+        drill: "open a connection, send half a frame, and wait for the idle timeout",
         shown: shown_in("flood-half-frame"),
         caught_by: &["idle_closed"],
         rules: Rules {
@@ -107,7 +107,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "strikes_kept",
-        without: "a good frame makes up for the refused ones before it, so a connection that brings garbage stays open",
+        without: "a valid frame resets the count of refusals, so a connection with corrupt frames stays open",
         drill: "flip bits in the frames of a link",
         shown: shown_in("corrupted-frames"),
         caught_by: &["strikes_close"],
@@ -125,7 +125,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "cluster_charged",
-        without: "frames of another cluster cost their connection nothing",
+        without: "frames from another cluster do not count towards closing their connection",
         drill: "let a node of another cluster push to this one",
         shown: shown_in("other-cluster"),
         caught_by: &["strikes_close"],

@@ -25,8 +25,8 @@ const NETTING: Sabotage = Sabotage::of("netting");
 pub(super) const TABLE: &[Sabotage] = &[
     Sabotage {
         guard: "owner_checked",
-        without: "a node takes movements of scopes that its list gives to another",
-        drill: "change the list of nodes while movements come",
+        without: "a node accepts movements for scopes that its node list assigns to another node",
+        drill: "change the node list while movements arrive",
         shown: shown_in("list-changes"),
         caught_by: &["owner_writes"],
         rules: Rules {
@@ -37,8 +37,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "lost_scopes_refused",
-        without: "a node goes on with the scopes that it wrote when the list changed",
-        drill: "change the list of nodes while movements come",
+        without: "a node keeps writing the scopes that it lost in a change of the node list",
+        drill: "change the node list while movements arrive",
         shown: shown_in("list-changes-slowly"),
         caught_by: &["owner_writes"],
         rules: Rules {
@@ -51,8 +51,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "list_waits",
-        without: "a node confirms a list while the old one's requests are under way",
-        drill: "change the list of nodes while the store is slow",
+        without: "a node confirms a new node list while requests under the old list are still pending",
+        drill: "change the node list while the store is slow",
         shown: shown_in("list-changes-slowly"),
         caught_by: &["lists_hold"],
         rules: Rules {
@@ -71,8 +71,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "one_open_session",
-        without: "a scope has as many open sessions as were opened",
-        drill: "let movements come for longer than a session may be old",
+        without: "opening a session does not close the scope's previous session",
+        drill: "send movements for longer than a session's maximum age",
         shown: shown_in("list-changes"),
         caught_by: &["one_session_open"],
         store: Store {
@@ -92,8 +92,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "sessions_rotate",
-        without: "a session takes movements for ever",
-        drill: "let movements come for longer than a session may be old",
+        without: "a session never expires",
+        drill: "send movements for longer than a session's maximum age",
         shown: shown_in("books-balance"),
         caught_by: &["sessions_rotate"],
         rules: Rules {
@@ -104,8 +104,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "keys_per_scope",
-        without: "a movement that is asked again in the next session is another movement",
-        drill: "ask again for movements that were answered",
+        without: "idempotency keys apply per session, so a retry in the next session is a new movement",
+        drill: "retry movements that were already answered",
         shown: shown_in("books-balance"),
         caught_by: &["keys_kept"],
         store: Store {
@@ -130,8 +130,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "content_compared",
-        without: "other legs under a known key pass for the movement that it names",
-        drill: "ask again under a known key with other legs",
+        without: "a known idempotency key with different legs is treated as a retry instead of a conflict",
+        drill: "reuse an idempotency key with different legs",
         shown: shown_in("books-balance"),
         caught_by: &["keys_kept"],
         store: Store {
@@ -157,8 +157,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "rejection_kept",
-        without: "a movement that was refused is taken when it is asked again",
-        drill: "ask again for movements that were refused",
+        without: "refusals are not stored, so a retry of a refused movement can be accepted",
+        drill: "retry movements that were refused",
         shown: shown_in("books-balance"),
         caught_by: &["keys_kept"],
         store: Store {
@@ -173,8 +173,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "accept_whole",
-        without: "a crash between reservation and journal leaves money reserved for ever",
-        drill: "let the store crash again and again",
+        without: "a crash between the reservation and the journal entry leaves money reserved permanently",
+        drill: "crash the store repeatedly",
         shown: shown_in("store-crashes"),
         caught_by: &["reserved_exactly"],
         store: Store {
@@ -191,8 +191,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "reservations_counted",
-        without: "the same money is promised to as many movements as ask for it",
-        drill: "let many scopes take from one wallet",
+        without: "the balance check ignores reservations, so several movements can spend the same money",
+        drill: "debit one wallet from many scopes",
         shown: shown_in("books-balance"),
         caught_by: &["rejected_for_cause"],
         store: Store {
@@ -207,8 +207,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "balance_live",
-        without: "a session counts on what a wallet had when it first touched it",
-        drill: "let many scopes take from one wallet",
+        without: "a session checks funds against the balance that it first read, which may be stale",
+        drill: "debit one wallet from many scopes",
         shown: shown_in("books-balance"),
         caught_by: &["rejected_for_cause"],
         store: Store {
@@ -219,8 +219,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "phase_checked",
-        without: "a session that a sweep has closed takes movements, which nobody posts",
-        drill: "let the store's clock leap, so that sessions are swept whose writers live",
+        without: "a session that a sweep has closed still accepts movements, which are never posted",
+        drill: "step the store's clock forward, so that a sweep closes sessions that are still in use",
         shown: shown_in("swept-alive"),
         caught_by: &["accepted_kept"],
         store: Store {
@@ -237,7 +237,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "accepted_after_store",
-        without: "a movement is told accepted before anything has it",
+        without: "a node acknowledges a movement before the store has recorded it",
         drill: "record movements",
         shown: shown_in("books-balance"),
         caught_by: &["told_as_stored"],
@@ -258,8 +258,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "silence_is_no_refusal",
-        without: "a movement whose answer is lost is told refused, and is posted all the same",
-        drill: "let the store be away",
+        without: "a store timeout is reported as a refusal, although the movement may still be posted",
+        drill: "make the store unavailable",
         shown: shown_in("store-away"),
         caught_by: &["told_as_stored"],
         rules: Rules {
@@ -280,8 +280,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "owner_rerecords",
-        without: "a caller is told that the session is closed, and has to record again itself",
-        drill: "let the store's clock leap, so that sessions are swept whose writers live",
+        without: "a writer whose session was closed returns an error instead of retrying in the next one",
+        drill: "step the store's clock forward, so that a sweep closes sessions that are still in use",
         shown: shown_in("swept-alive"),
         caught_by: &["rerecorded"],
         rules: Rules { patience: |config| Patience { tries: 0, ..Patience::of(config) }, ..Rules::PROTOCOL },
@@ -289,8 +289,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "steps_follow",
-        without: "movements are posted that the store has lost since they were planned",
-        drill: "let the store crash unsynced while writers are held in the midst of a settle",
+        without: "a settlement posts from a stale plan, including movements that the store has since lost",
+        drill: "crash the store with unsynced commits while writers are paused during a settlement",
         shown: shown_in("replica-lags-swept"),
         caught_by: &["accepted_kept"],
         store: Store { handle: unfounded, ..Store::CONTRACT },
@@ -298,8 +298,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "phase_never_back",
-        without: "a settle that comes late turns a session back to netting",
-        drill: "let settles of one session cross",
+        without: "a late request to close a session moves it back to the netting phase",
+        drill: "let two settlements of the same session overlap",
         shown: shown_in("store-away"),
         caught_by: &["phases_forward"],
         store: Store {
@@ -318,8 +318,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "phase_tells_settled",
-        without: "a settle that finds its first chunk posted takes the session for settled",
-        drill: "lose answers of the store while sessions are settled",
+        without: "a node that finds a chunk already posted assumes that the session is settled",
+        drill: "drop the store's responses while sessions are being settled",
         shown: shown_in("ambiguous-store"),
         caught_by: &["sessions_settle"],
         rules: Rules { net: presumptuous, ..Rules::PROTOCOL },
@@ -327,8 +327,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "chunk_width_kept",
-        without: "a settle that is resumed elsewhere plans other chunks",
-        drill: "let nodes with other widths finish each other's settles",
+        without: "a node that resumes a settlement plans its chunks with its own chunk_width",
+        drill: "let nodes that differ in chunk_width finish each other's settlements",
         shown: shown_in("widths-differ"),
         caught_by: &["accepted_kept"],
         store: Store {
@@ -348,7 +348,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "chain_checked",
-        without: "an altered journal is posted",
+        without: "the hash chain is not verified, so an altered journal is posted",
         drill: "alter a movement in a journal",
         shown: shown_in("tampered-journal"),
         caught_by: &["chain_heeded"],
@@ -357,8 +357,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "debits_first",
-        without: "money is given before it is taken, and undoing takes it from whoever spent it",
-        drill: "drain wallets outside of netting while a slow store settles",
+        without: "credits are posted before debits, so undoing a chunk may need money that is already spent",
+        drill: "drain wallets outside netting during a settlement on a slow store",
         shown: shown_in("drained-wallets"),
         caught_by: &["sessions_settle"],
         store: Store {
@@ -378,8 +378,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "postings_once",
-        without: "a settle that is resumed posts again what it finds",
-        drill: "kill a writer between two postings of a settle",
+        without: "a resumed settlement posts chunks that were already posted",
+        drill: "kill a writer between two postings of a settlement",
         shown: shown_in("owner-dies-settling"),
         caught_by: &["posted_once"],
         store: Store {
@@ -401,8 +401,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "refusal_turns",
-        without: "a refused chunk leaves its session netting, and the settle goes round for ever",
-        drill: "let money leave wallets outside of netting",
+        without: "a refused chunk leaves its session in the netting phase, so the settlement never ends",
+        drill: "withdraw money from wallets outside netting",
         shown: shown_in("money-leaves"),
         caught_by: &["sessions_settle"],
         store: Store {
@@ -420,8 +420,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "finish_complete",
-        without: "a session is settled whatever of it is posted",
-        drill: "let the store crash unsynced while writers are held in the midst of a settle",
+        without: "a session is marked as settled even if some of its postings are missing",
+        drill: "crash the store with unsynced commits while writers are paused during a settlement",
         shown: shown_in("replica-lags"),
         caught_by: &["accepted_kept"],
         store: Store { handle: careless, ..Store::CONTRACT },
@@ -429,7 +429,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "reservations_released",
-        without: "what a settled session reserved stays reserved",
+        without: "a settled session does not release its reservations",
         drill: "settle a session",
         shown: shown_in("books-balance"),
         caught_by: &["reserved_exactly"],
@@ -447,8 +447,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "own_settles_retried",
-        without: "a settle that was not answered is left to the sweep",
-        drill: "let the store be away, and nobody sweep",
+        without: "a writer does not retry a settlement that timed out, and leaves it to the sweep",
+        drill: "make the store unavailable while no node sweeps",
         shown: shown_in("nobody-sweeps"),
         caught_by: &["sessions_settle"],
         rules: Rules {
@@ -459,8 +459,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "half_settled_listed",
-        without: "a session whose settle was cut off is listed no more",
-        drill: "kill a writer between two postings of a settle",
+        without: "a sweep does not list sessions whose settlement was interrupted",
+        drill: "kill a writer between two postings of a settlement",
         shown: shown_in("widths-differ"),
         caught_by: &["none_starves"],
         store: Store {
@@ -479,8 +479,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "settled_not_listed",
-        without: "settled sessions use up the list",
-        drill: "let many sessions be settled",
+        without: "settled sessions count towards a sweep's limit, and crowd out unsettled ones",
+        drill: "settle many sessions",
         shown: shown_in("list-changes"),
         caught_by: &["none_starves"],
         store: Store { handle: crowded, ..Store::CONTRACT },
@@ -488,8 +488,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "turns_taken",
-        without: "a sweep looks at the same sessions again and again",
-        drill: "leave more orphans than a sweep looks at",
+        without: "every sweep checks the same sessions, and starves the rest",
+        drill: "leave more orphaned sessions than one sweep checks",
         shown: shown_in("many-orphans"),
         caught_by: &["none_starves"],
         store: Store {
@@ -506,7 +506,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "stamps_pulled_back",
-        without: "a store whose clock went back takes every session for young",
+        without: "after the store's clock steps back, sessions appear too recent to be swept",
         drill: "kill a writer and step the store's clock back",
         shown: shown_in("store-clock-back"),
         caught_by: &["sessions_settle"],
@@ -524,8 +524,8 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "age_rechecked",
-        without: "a sweep closes a session that took a movement since it was listed",
-        drill: "let a movement come between a sweep's list and its close",
+        without: "a sweep closes a session that has accepted a movement since it was listed",
+        drill: "record a movement after a sweep lists its session and before the sweep closes it",
         shown: shown_in("swept-alive"),
         caught_by: &["swept_old"],
         store: Store {
@@ -542,7 +542,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "credited_once",
-        without: "whoever reports what was issued has all of it credited again",
+        without: "every report of the issued supply credits the whole supply again",
         drill: "issue for a minute, with two nodes",
         shown: shown_in("issued-is-credited"),
         caught_by: &["issued_once"],

@@ -11,14 +11,14 @@ const TAKEOVER: Sabotage = Sabotage { caught_by: &["reference_model"], ..Sabotag
 pub(super) const TABLE: &[Sabotage] = &[
     Sabotage {
         guard: "appends_fenced",
-        without: "the store takes movements from a node whose scope has moved",
+        without: "the store accepts movements from a node that no longer owns the scope",
         drill: "pause an owner until its scopes have moved",
         shown: shown_in("takeover-paused-owner"),
         ..TAKEOVER
     },
     Sabotage {
         guard: "silent_nodes_removed",
-        without: "the scopes of a dead node stay down",
+        without: "a dead node stays in the node list, so its scopes remain unavailable",
         drill: "kill a node, and leave it down",
         shown: shown_in("takeover-dead-owner"),
         caught_by: &["reference_model", "promises"],
@@ -26,22 +26,22 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "unreachable_nodes_removed",
-        without: "the scopes of a node that reaches only the store stay down",
+        without: "a node that reaches the store but no peer stays listed, so its scopes remain unavailable",
         drill: "cut a node off from its peers",
         shown: shown_in("takeover-cut-off"),
         ..TAKEOVER
     },
     Sabotage {
         guard: "outage_is_no_silence",
-        without: "the first node that is back after an outage of the store removes the others",
-        drill: "take the store away from all nodes",
+        without: "the first node to reconnect after a store outage removes the others from the node list",
+        drill: "make the store unavailable to all nodes",
         shown: shown_in("takeover-store-away"),
         ..TAKEOVER
     },
     Sabotage {
         guard: "silence_rechecked",
         without: "a node is removed although its heartbeat has resumed",
-        drill: "pause a node for just as long as the timeout",
+        drill: "pause a node for about as long as the take-over timeout",
         shown: shown_in("takeover-close-call"),
         ..TAKEOVER
     },
@@ -54,21 +54,21 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "return_is_probed",
-        without: "a node is added with its first heartbeat, so the list flaps",
+        without: "a returning node is added at its first heartbeat, so the node list flaps",
         drill: "restart a node after its removal",
         shown: shown_in("takeover-flapping"),
         ..TAKEOVER
     },
     Sabotage {
         guard: "probation_doubles",
-        without: "a node that keeps failing is added as quickly as the first time",
-        drill: "kill a node again once it is added",
+        without: "a node that fails repeatedly is added again without a longer wait",
+        drill: "kill a node again after it has rejoined the node list",
         shown: shown_in("takeover-flapping"),
         ..TAKEOVER
     },
     Sabotage {
         guard: "shutdown_hands_over",
-        without: "the scopes of a node that shuts down stay down until the timeout",
+        without: "the scopes of a node that shuts down are unavailable until the take-over timeout",
         drill: "restart the nodes one at a time",
         shown: shown_in("takeover-rollout"),
         ..TAKEOVER
@@ -89,7 +89,7 @@ pub(super) const TABLE: &[Sabotage] = &[
     },
     Sabotage {
         guard: "takeover_needs_all",
-        without: "take-over begins beside nodes that ignore it",
+        without: "take-over begins before every node has enabled it",
         drill: "enable take-over one node at a time",
         shown: shown_in("takeover-rollout"),
         ..TAKEOVER
