@@ -35,6 +35,7 @@ const FLAGS: &[Case] = &[
     ("run --sabotage refutation", "", [(0, "refutation"), NO_FLAG, CLUSTER_ONLY]),
     ("fuzz --seeds 0..4 --shard 1/2 --jobs 1 --quiet --report @fuzz.html", "", [(0, "2 drills"); 3]),
     ("fuzz --seeds 0..4 --fail-fast --keep @kept", MISSED, [(1, "1 of 1"); 3]),
+    ("fuzz --seeds 0..2 --accept", "", [(0, "no failure to accept"); 3]),
     ("fuzz --budget 0s", "", [(4, "no drill was played"); 3]),
     ("fuzz --seeds 18446744073709551614 --seed-from-commit", "", [(2, "--seed-from-commit"); 3]),
     ("fuzz --seeds 0..2 --steer --until-quiet --corpus @corpus --format json", "", [(0, "\"steered\":true"); 3]),

@@ -52,7 +52,7 @@ const ELSEWHERE: &[(&str, &str)] = &[
     ("cargo build -p firedrill-daemon", "`cargo test` builds it"),
     ("cargo run -- run src/daemon", "the tests of the daemon play it"),
     ("sim/host/benches/bugs/", "takes hours; `.ci/nightly bugs` runs a part"),
-    ("sim/turmoil/benches/", "builds projects of its own; `.ci/nightly openraft` runs one"),
+    ("sim/turmoil/benches/", "builds projects of its own; `.ci/nightly crates` runs them"),
     ("examples/service/start", "runs until it is stopped; `.ci/nightly service` uses it"),
     ("cd examples/", "needs servers; `.ci/nightly stacks` plays them"),
     ("./install", "needs servers; `.ci/nightly stacks` plays them"),

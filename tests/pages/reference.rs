@@ -65,7 +65,12 @@ pub(super) fn keys(keys: &[Key]) -> String {
     let mut page = "| key | value | |\n|---|---|---|\n".to_owned();
     for key in keys.iter().filter(|key| !catalog::is_former(key.doc)) {
         let name = if key.required { format!("**`{}`**", key.name) } else { format!("`{}`", key.name) };
-        row(&mut page, &[&name, &value(key.kind), key.doc]);
+        // The keys of these tables are the same for every system.
+        let value = match key.name {
+            "fuzz" | "finding" => format!("[table](programs.md#{})", key.name),
+            _ => value(key.kind),
+        };
+        row(&mut page, &[&name, &value, key.doc]);
     }
     page
 }

@@ -4,7 +4,7 @@ use std::fs;
 
 use super::{files, report, root};
 
-/// Files with a plain `#[ignore]`, each with the text in `.ci/nightly` that runs those tests. None means that another test does.
+/// Files with a plain `ignore` attribute, each with the text in `.ci/nightly` that runs those tests. None means that another test does.
 const IGNORED: &[(&str, Option<&str>)] = &[
     ("sim/examples/registers/mod.rs", Some("selected ::planted_ ")),
     ("sim/examples/shop/on_sim.rs", Some("selected shop::a_retry ")),

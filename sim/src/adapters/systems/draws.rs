@@ -287,8 +287,7 @@ fn is_unasked(drill: &DrillSpec, purpose: &Purpose, record: &Record) -> bool {
 
 /// Whether the clients of a test have ended before the harm of its fault could show: that takes a restart, or the delayed task.
 fn has_ended_early(drill: &DrillSpec, purpose: &Purpose, record: &Record) -> bool {
-    // The clients of a stack go on until its services resume.
-    if drill.stack.is_some() {
+    if !purpose.ends_with_clients {
         return false;
     }
 

@@ -79,8 +79,10 @@ impl Symptoms {
         }
 
         let missed = record.expectations.iter().filter(|expectation| !expectation.has_held());
+        // A repair often changes what services print, as a reset does.
+        let own_fact = record.violation.as_ref().and_then(|broken| broken.own_fact.clone());
         Self {
-            violation: record.reported_violation().map(|broken| (broken.oracle, broken.fact.clone())),
+            violation: record.reported_violation().map(|it| (it.oracle, own_fact.unwrap_or(it.fact))),
             missed: missed.map(|expectation| expectation.text.clone()).collect(),
             unfired: record.unfired.clone(),
         }

@@ -49,6 +49,9 @@ pub struct BrokenRule {
     /// For a check: the first new error of a service, without what differs from run to run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub first_error: Option<String>,
+    /// For a check whose fact quotes an error of a service: the fact without that quotation.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub own_fact: Option<String>,
     /// The real message, if masking has changed it. Only the verdict reads this.
     #[serde(skip)]
     pub unmasked: Option<String>,
@@ -148,6 +151,7 @@ impl BrokenRule {
             self.invariant = intern(&name);
         }
         secrets.mask_all([&mut self.fact]);
+        secrets.mask_all(&mut self.own_fact);
         if self.contradiction != self.invariant {
             secrets.mask_all([&mut self.contradiction]);
         }

@@ -95,6 +95,8 @@ pub(crate) struct Purpose {
     pub(crate) is_silence: bool,
     /// Whether a power loss follows the fault of the situation.
     pub(crate) adds_power_loss: bool,
+    /// Whether the run ends with its clients, as that of a test does, even in the middle of a fault.
+    pub(crate) ends_with_clients: bool,
     /// The steady calls of the survey that came from the struck service or went to it.
     pub(crate) calls: Vec<ServiceCall>,
     /// The breakpoint of each strike, with the position of its point among those of the cell.

@@ -16,7 +16,8 @@ use super::timed::{Timed, acts_on_hosts, millis};
 use crate::model::ordering::OrderByKey;
 use crate::model::record::{Event, EventKind};
 use crate::model::scenario::{
-    Action, Breakpoint, CallFilter, DrillSpec, Operation, SYMBOLS, Start, Step, Target, Trigger, Value, Verb,
+    Action, Breakpoint, CallFilter, DrillSpec, Operation, Purpose, SYMBOLS, Start, Step, Target, Trigger,
+    Value, Verb,
 };
 
 /// The key that makes a `kill` silent.
@@ -78,7 +79,8 @@ impl Aims {
         let in_turn = self.pairs.in_turn(seed);
 
         let point = in_turn.as_ref().and_then(|turn| turn.points.aim(turn.number, &mut draw));
-        let mut purpose = in_turn.as_ref().map(|turn| turn.pair.purpose());
+        let mut purpose =
+            in_turn.as_ref().map(|turn| Purpose { ends_with_clients: true, ..turn.pair.purpose() });
         if let Some((purpose, point)) = purpose.as_mut().zip(point.as_ref()) {
             purpose.points.push((point.breakpoint.clone(), point.position));
         }

@@ -56,6 +56,7 @@ impl Pair {
             loses_members: self.situation.course.loses_members(),
             is_silence: self.situation.course == Course::Silence,
             adds_power_loss: self.situation.course.adds_power_loss(),
+            ends_with_clients: false,
             calls: self.calls.clone(),
             points: Vec::new(),
         }

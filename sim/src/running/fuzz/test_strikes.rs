@@ -45,6 +45,9 @@ impl Aims {
         if kind == TestFault::DelayedTask && draw.one_in(4).is_none() {
             action = action.with(UNTIL_OVERTAKEN, Value::Truth(true));
             lasts_ms = OVERTAKEN_WITHIN_MS;
+        } else if draw.one_in(2).is_some() {
+            // Clients that can go on without the host have to outlast the fault.
+            lasts_ms = lasts_ms.min(room_ms(timed));
         }
 
         let first = Fault {
@@ -113,8 +116,10 @@ impl Aims {
 
             let at_ms = (work_ms(timed, host, index, count, draw) + held_up_ms).max(earliest_ms);
             let mut lasts_ms = length_ms(pair, draw);
-            if pair.situation.course == Course::ThenPowerLoss && !is_held_up {
-                // A host that ignores the errors holds nobody up, and its clients have to outlast the power loss.
+            let ends_in_restart = matches!(kind, TestFault::Crash | TestFault::PowerLoss)
+                || pair.situation.course == Course::ThenPowerLoss;
+            if ends_in_restart && (!is_held_up || index == 0 && count > 1) {
+                // Only clients that outlast the restart can see what was lost.
                 lasts_ms = lasts_ms.min(room_ms(timed));
             }
             let mut fault = Fault::timed(at_ms, lasts_ms, self.action(timed, pair, kind, host, draw));
@@ -173,7 +178,7 @@ impl Aims {
             let later_ms = draw.between((1, RECOVERY_MS.min(room_ms(timed))));
             faults.push(Fault::timed(
                 draw.one_of(&[end_ms - 1, end_ms + later_ms]),
-                millis(draw.span(10, 1)),
+                millis(draw.span(10, 1)).min(room_ms(timed)),
                 kill,
             ));
         }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use firedrill_turmoil::fs::shim::tokio::fs;
 use firedrill_turmoil::net::{TcpListener, TcpStream};
-use firedrill_turmoil::{Drill, barriers, drill};
+use firedrill_turmoil::{Drill, barriers, drill, drill_with};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::sync::{Mutex, mpsc};
 use tokio::time::timeout;
@@ -145,7 +145,7 @@ fn campaigns_find_them_and_pass_the_correct_ledger() {
 }
 
 #[test]
-fn a_task_that_is_overtaken_goes_on_and_one_that_outlasts_the_clients_is_a_warning() {
+fn a_task_that_is_overtaken_goes_on() {
     let delayed = |keys: &str| {
         let step =
             format!("step = [{{ when = {{ barrier = 'Checked' }}, delay_task = {keys}, for = '9s' }}]");
@@ -153,8 +153,8 @@ fn a_task_that_is_overtaken_goes_on_and_one_that_outlasts_the_clients_is_a_warni
     };
 
     fails(&["each deposit is booked once"], || delayed("{ target = 'there', until_overtaken = true }"));
-    let basis = format!("{:?}", delayed("'there'").basis);
-    assert!(basis.contains("the clients ended while the task was still held"), "{basis}");
+    // Otherwise it outlasts the client.
+    delayed("'there'");
 }
 
 #[test]
@@ -168,14 +168,24 @@ fn the_story_says_what_a_power_loss_took() {
 }
 
 #[test]
-fn a_crash_after_which_the_clients_end_is_not_judged() {
-    // The goal fails the campaign only after all its drills.
-    let test = firedrill_turmoil::drill_with(|sim, context| {
-        sim.host("server", std::future::pending);
-        sim.client("timer", sleep(8));
+fn a_crash_or_a_delay_that_outlasts_the_clients_is_not_judged() {
+    let test = drill_with(|sim, context| {
+        sim.host("server", || async {
+            sleep(5).await?;
+            turmoil::barriers::trigger(Checked).await;
+            std::future::pending().await
+        });
+        sim.client("timer", sleep(7));
+
+        // The goal fails the campaign only after all its drills.
         context.sometimes("never", || false);
     });
-    fails(&["crash not judged", "the clients ended before the host had restarted"], || {
-        test.faults(&["kill"]).fuzz(0..9)
-    });
+
+    let expected = [
+        "crash not judged",
+        "delayed task not judged",
+        "the clients ended before the host had restarted",
+        "the clients ended while the task was still held",
+    ];
+    fails(&expected, || test.barriers(barriers!(Checked)).faults(&["kill", "delay_task"]).fuzz(0..11));
 }

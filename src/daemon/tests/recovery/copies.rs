@@ -240,7 +240,7 @@ fn a_new_node_on_a_complete_copy_stops_nobody_else() {
         .start();
     d.logs("netting answers 503");
 
-    assert_eq!(spend(&a, "wallet:bob"), 200);
+    assert_eq!(spend(&a, "wallet:bob"), 200, "{}", a.log());
     assert_eq!(spend(&d, "wallet:cy"), 503);
 }
 

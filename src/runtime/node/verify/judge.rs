@@ -25,6 +25,8 @@ use super::fault::Fault;
 
 /// A peer answers only on a connection of its own. Its last dial may have to time out first, and is followed by a back-off.
 const DIAL_BACK_MAX: Duration = REDIAL_MAX.saturating_add(Duration::from_millis(600));
+/// A peer claims an empty ledger until its next examination, even if it has taken the first deposit.
+const DEPOSIT_SEEN_WITHIN: Duration = super::PAUSE.saturating_mul(2);
 
 /// What a node last read from its store.
 #[derive(Debug, Clone, Copy)]
@@ -288,7 +290,10 @@ impl Judge {
 
         let is_unanimous =
             !peers.is_incomplete && peers.claims.values().all(|claim| claim.stance == Stance::Waiting);
-        let patience = if peers.may_dial_back { self.patience.max(DIAL_BACK_MAX) } else { self.patience };
+        let mut patience = if peers.may_dial_back { self.patience.max(DIAL_BACK_MAX) } else { self.patience };
+        if peers.claims.values().any(|claim| claim.stance == Stance::Serving && store.outranks(claim.store)) {
+            patience = patience.max(DEPOSIT_SEEN_WITHIN);
+        }
         if is_unanimous || now - self.claimed_at >= patience {
             return self.begin_serving(now, store, peers);
         }

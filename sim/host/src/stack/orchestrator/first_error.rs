@@ -124,6 +124,7 @@ impl Orchestration {
 
         if let Some((host, line)) = own.as_ref().or(of_connection.as_ref()) {
             let quoted = shortened(line, QUOTED_MAX);
+            violation.own_fact = Some(violation.fact.clone());
             violation.fact += &format!("; the first new error of {} was: {quoted}", self.names[host.0]);
         }
         violation.first_error = own.as_ref().map(|(_, line)| self.general_words(line));

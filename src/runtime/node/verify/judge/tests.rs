@@ -216,6 +216,19 @@ fn nodes_that_have_not_yet_seen_their_first_deposit_do_not_give_way_to_a_copy() 
 }
 
 #[test]
+fn an_impatient_node_on_a_copy_waits_until_its_peers_could_have_seen_their_first_deposit() {
+    let mut nodes = Nodes::serving();
+    nodes.stores = [Some(Store { position: 0, ..ORIGINAL }); 3];
+    nodes.judges = [(); 3].map(|()| Judge::new(PATIENCE, nodes.now));
+    assert_eq!(nodes.settle(), [SERVES; 3]);
+
+    nodes.restart(2, COPY).judges[2] = Judge::new(ROUND / 2, nodes.now);
+    for _ in 0..3 {
+        assert_eq!(nodes.round()[2], Verdict::Wait);
+    }
+}
+
+#[test]
 fn a_majority_on_an_empty_ledger_gives_way_to_one_funded_node() {
     let mut nodes = Nodes::serving();
     nodes.isolated = Some(0);
