@@ -95,6 +95,7 @@ fn a_setting_of_the_daemon_is_refused_with_the_step_that_replaces_it() {
 
 /// Seed 0 is the first scenario by name, as it is written.
 
+#[tier::ci]
 #[test]
 fn the_campaign_plays_the_shipped_scenarios() {
     let drills = drills("promises-shipped", "");
@@ -147,6 +148,7 @@ step = [{ at = '0s', takeover = true }, { at = '5s', kill = 'a' }]";
     assert_eq!(run["violation"]["source"], "docs/cluster/netting.md, Take-over");
 }
 
+#[tier::ci]
 #[test]
 fn a_finding_names_the_few_calls_that_it_needs_and_explain_shows_those_on_its_key() {
     let drill = "time_limit = '12s'\nnodes.count = 1\nconfig.netting = {}

@@ -95,6 +95,7 @@ mod tests {
     use crate::scenario::engines::EngineKind;
     use crate::scenario::{LoadOptions, Scenario};
 
+    #[tier::ci]
     #[test]
     fn a_ledger_that_is_never_credited_fails_the_drill() {
         static DROPS_CREDITS: Sabotage = Sabotage {

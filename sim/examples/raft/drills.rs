@@ -55,5 +55,5 @@ impl System for Raft {
 }
 
 fn main() {
-    firedrill::drills(Raft, "examples/raft/scenarios")
+    firedrill::drills(Raft, "scenarios")
 }

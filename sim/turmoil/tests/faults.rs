@@ -127,6 +127,7 @@ fn ticker(fail_rate: f64) -> Drill {
     .spare("server")
 }
 
+#[tier::ci]
 #[test]
 fn link_faults_work_beside_the_fail_rate_of_a_test() {
     let received_during = |fault: &str| {

@@ -1,13 +1,13 @@
 //! HAR files as they are saved, and their credentials.
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use firedrill::drill::check_drill;
+use firedrill::file::Problems;
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
 use super::app::{App, api_visit, form_visit};
 use super::{Scratch, play, scenario};
-use crate::Programs;
+use crate::workloads::Workload;
 use crate::workloads::http::Request;
 
 /// What the service gets from a file.
@@ -20,8 +20,17 @@ fn requests(bytes: &[u8]) -> Vec<Request> {
 }
 
 fn error(bytes: &[u8]) -> Option<String> {
-    let file = Scratch::new(bytes);
-    let report = check_drill::<Programs>(&scenario(&format!("[visit]\nhar = {:?}", file.0))).err()?;
+    error_of(&Scratch::new(bytes))
+}
+
+fn error_of(file: &Scratch) -> Option<String> {
+    let scenario = scenario(&format!("[visit]\nhar = {:?}", file.0));
+    let stack = scenario.stack.as_ref().unwrap();
+
+    let mut problems = Problems::default();
+    let workload =
+        Workload::read(&stack.built_in[0], &std::collections::BTreeMap::new(), stack, &mut problems);
+    let report = problems.finish(&scenario.files, workload).err()?;
     Some(format!("{report:?}"))
 }
 
@@ -130,8 +139,7 @@ fn a_large_file_is_refused_unread() {
     let file = Scratch::new(b"large");
     std::fs::File::options().write(true).open(&file.0).unwrap().set_len(1 << 40).unwrap();
 
-    let report = check_drill::<Programs>(&scenario(&format!("[visit]\nhar = {:?}", file.0))).unwrap_err();
-    assert!(format!("{report:?}").contains("the limit is 64 MiB"));
+    assert!(error_of(&file).unwrap().contains("the limit is 64 MiB"));
 }
 
 #[test]

@@ -9,18 +9,16 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::task::{Context, Waker};
 
-use firedrill::Words;
 use firedrill::file::Problems;
 use firedrill::orchestrator::InjectedFault;
 use firedrill::record::Learned;
-use firedrill::scenario::DrillSpec;
 use firedrill::scenario::stack::BuiltInCheck;
+use firedrill::scenario::{Capabilities, Dialect, DrillSpec, Vocabulary};
 use firedrill_world::{Duration, Instant, Seed};
 
 use super::Workload;
 use super::http::{Request, Response};
 use super::io::{CheckOrder, Completion, Io, Judgement, NoAnswer, Notice, Operation, Stage};
-use crate::Programs;
 
 const DRILL: Duration = Duration::from_secs(30);
 
@@ -94,9 +92,11 @@ impl Drop for Scratch {
 
 fn scenario(section: &str) -> DrillSpec {
     let text = format!("service.web.program = 'true'\n{section}");
-    let words = Words::<Programs>::of_system();
-    DrillSpec::parse(&text, Path::new("stack.toml"), &|path| std::fs::read_to_string(path), words.dialect())
-        .unwrap()
+
+    // The dialect of `Programs` would make this test binary compile the whole kernel, which takes 40 s more.
+    let mut dialect = Dialect::from(Vocabulary::default());
+    dialect.capabilities = Capabilities::LINUX;
+    DrillSpec::parse(&text, Path::new("stack.toml"), &|path| std::fs::read_to_string(path), &dialect).unwrap()
 }
 
 fn to_bytes(response: &Response) -> Vec<u8> {

@@ -43,6 +43,7 @@ fn a_correct_service_passes_and_what_was_learned_is_shown() {
     assert_eq!(like.shown_by, [7, 8]);
 }
 
+#[tier::ci]
 #[test]
 fn each_bug_fails_its_own_check() {
     let api = sign_up();
@@ -55,6 +56,7 @@ fn each_bug_fails_its_own_check() {
     assert!(failed(&api, &[Switch::Wipes]).contains(&WritesLast));
 }
 
+#[tier::ci]
 #[test]
 fn habits_that_are_no_bugs_fail_nothing_and_hide_no_bug() {
     let api = sign_up();
@@ -71,6 +73,7 @@ fn habits_that_are_no_bugs_fail_nothing_and_hide_no_bug() {
     }
 }
 
+#[tier::ci]
 #[test]
 fn what_has_an_innocent_explanation_is_reported_as_not_judged() {
     for (habit, warning) in [
@@ -193,6 +196,7 @@ fn a_correction_that_matches_nothing_gets_a_warning() {
 proptest::proptest! {
     #![proptest_config(proptest::test_runner::Config::with_cases(16))]
 
+    #[tier::ci]
     #[test]
     fn no_page_size_makes_a_correct_service_fail(seed in 0..1_000_u64, size in 1..45_usize, is_newest: bool, is_form: bool) {
         // A page that has no room for a visit's own notes has no link to them either.
