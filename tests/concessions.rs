@@ -27,6 +27,7 @@ fn guarantees(test: &str, text: &str) -> Vec<String> {
 }
 
 /// Each remedy that is a setting has a row in which it is applied.
+#[tier::ci]
 #[test]
 fn a_guarantee_is_named_exactly_if_the_run_did_without_it() {
     let fenced = ISSUERS.replace(
@@ -59,6 +60,7 @@ fn a_guarantee_is_named_exactly_if_the_run_did_without_it() {
     }
 }
 
+#[tier::ci]
 #[test]
 fn summary_page_and_campaign_say_that_two_nodes_issued() {
     let drills = drills("two-issuers", &format!("{ISSUERS}\n{SPLIT}"));

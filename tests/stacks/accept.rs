@@ -43,6 +43,7 @@ fn the_first_new_error_tells_two_failures_of_one_check_apart() {
     }
 }
 
+#[tier::ci]
 #[test]
 fn accepted_failures_pass_until_a_new_one_comes_and_are_named_when_they_are_gone() {
     let stack = two_bugs("");

@@ -45,7 +45,7 @@ fn the_correct_notes_get_judged_cells_without_a_client_or_a_check() {
     assert!(!cells(&report, "survived").contains(&"store power loss".to_owned()), "{report}");
 }
 
-#[tier::needs(python)]
+#[tier::ci]
 #[test]
 fn a_har_file_goes_only_to_the_service_and_its_credentials_are_masked() {
     let server = "from http.server import *

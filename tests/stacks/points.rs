@@ -77,6 +77,7 @@ for path in 'first', 'second', 'third':
     assert_eq!(outcome("reply"), [1, 0, 1, 1]);
 }
 
+#[tier::ci]
 #[test]
 fn the_kind_of_a_directory_does_not_match_its_files_and_a_finding_is_stale_without_its_kind() {
     let stack = |when: &str| {

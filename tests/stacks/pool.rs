@@ -71,6 +71,7 @@ fn signal(name: &str, process: u32) {
     Command::new("sh").args(["-c", &format!("kill -{name} {process}")]).output().unwrap();
 }
 
+#[tier::ci]
 #[test]
 fn explain_shows_the_failure_before_it_plays_further_runs() {
     let stack = fears_a_restart("{ at = '1s', stop = 'app' }, { at = '2s', restart = 'app' }");

@@ -16,7 +16,8 @@ pub struct Dialect {
     #[doc(hidden)]
     pub capabilities: Capabilities,
     /// Finds the credentials in the recordings that a stack names. Only the back end can read those.
-    pub(crate) credentials_of: Option<fn(&Stack) -> Vec<String>>,
+    #[doc(hidden)]
+    pub credentials_of: Option<fn(&Stack) -> Vec<String>>,
 }
 
 /// What a back end can do beyond firing steps at nodes.

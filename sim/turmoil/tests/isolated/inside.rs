@@ -259,6 +259,7 @@ fn short_reads_and_writes_harm_only_code_that_ignores_their_counts() {
     }
 }
 
+#[tier::ci]
 #[test]
 fn a_reset_comes_after_a_part_of_a_message_and_reaches_both_ends() {
     let test = drill(|sim| {

@@ -93,9 +93,10 @@ impl Drop for Scratch {
 fn scenario(section: &str) -> DrillSpec {
     let text = format!("service.web.program = 'true'\n{section}");
 
-    // The dialect of `Programs` would make this test binary compile the whole kernel, which takes 40 s more.
+    // The dialect of `Programs` would make this test binary compile the whole kernel, which doubles its build time.
     let mut dialect = Dialect::from(Vocabulary::default());
     dialect.capabilities = Capabilities::LINUX;
+    dialect.credentials_of = Some(super::credentials_of);
     DrillSpec::parse(&text, Path::new("stack.toml"), &|path| std::fs::read_to_string(path), &dialect).unwrap()
 }
 
