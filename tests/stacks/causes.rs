@@ -143,7 +143,7 @@ pub(crate) fn charges_twice() -> Stack {
     Stack::new(file).with("pay.py", PAYMENTS).with("audit.sh", "echo ann-7 was charged twice; false")
 }
 
-#[tier::nightly]
+#[tier::ci]
 #[test]
 fn the_id_in_a_verdict_is_followed_through_the_traffic() {
     let story = said(&charges_twice(), "explain stack.toml", 1);

@@ -89,7 +89,7 @@ fn values_of_the_env_file_stay_out_of_findings_artifacts_and_pages() {
         .assert_refused("run stack.toml", "db --password *** cannot be loaded");
 }
 
-#[tier::nightly]
+#[tier::ci]
 #[test]
 fn init_writes_a_drill_of_a_compose_file() {
     let stack = Stack::new("")

@@ -101,7 +101,7 @@ fn a_missing_trigger_makes_a_finding_stale_unless_it_can_do_without() {
     assert_has(&gives_up.json("run finding.toml", 0)["warnings"], "gave up");
 }
 
-#[tier::nightly]
+#[tier::ci]
 #[test]
 fn jitter_finds_a_window_that_has_moved() {
     let finding = |top: &str, jitter| {

@@ -169,7 +169,7 @@ check = [{ name = 'untroubled', after_recovery = 'test $(wc -l <boots) -lt 4 || 
     );
 }
 
-#[tier::nightly]
+#[tier::ci]
 #[test]
 fn a_dependency_fails_while_no_load_arrives_unless_the_client_lists_its_faults() {
     let stack = without_time_limit(counter(&format!(

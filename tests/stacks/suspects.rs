@@ -118,7 +118,7 @@ fn one_record(write: &str, recover: &str) -> Stack {
         .with("audit.sh", "grep -rq record wal new || { wc -c <wal; false; }")
 }
 
-#[tier::nightly]
+#[tier::ci]
 #[test]
 fn lost_data_is_the_cause_only_if_the_drill_passes_without_the_loss() {
     for (write, recover, title, lost) in [
@@ -136,7 +136,7 @@ fn lost_data_is_the_cause_only_if_the_drill_passes_without_the_loss() {
     }
 }
 
-#[tier::nightly]
+#[tier::ci]
 #[test]
 fn a_synced_write_that_the_recovery_drops_is_not_blamed_on_the_disk() {
     // It drops its last record. That shows only if the power loss has taken the write that was under way.

@@ -34,7 +34,7 @@ fn a_campaign_whose_client_waits_until_the_faults_are_over_is_incomplete() {
     assert_eq!(cells_with_doubt(&campaign(&stack, "kill", 4, 0), "no_witness"), ["db power loss"]);
 }
 
-#[tier::nightly]
+#[tier::ci]
 #[test]
 fn a_finding_keeps_served_work_and_is_stale_without_any() {
     let stack = counter(&format!(
