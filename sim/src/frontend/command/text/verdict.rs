@@ -55,7 +55,8 @@ pub(super) fn recovered(f: &mut fmt::Formatter<'_>, played: &Played) -> fmt::Res
     let text = if played.backend == "cluster" {
         recovery(taken, record.recovers_within_us)
     } else {
-        format!("within {} of the last fault, or of the start", span(Duration::from_micros(taken)))
+        let bound = span(Duration::from_micros(taken));
+        format!("at most {bound} after the last fault or the start; it is first checked at the time limit")
     };
     write_figure(f, "recovered", &text)
 }
