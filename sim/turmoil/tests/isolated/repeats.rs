@@ -113,16 +113,9 @@ fn the_determinism_check_compares_two_fork_servers() {
 }
 
 /// A campaign records no timeline, so firedrill allocates differently in its runs.
+#[tier::needs(fixed_addresses)]
 #[test]
 fn the_addresses_that_seed_hashers_are_the_same_in_every_run() {
-    if !std::process::Command::new("setarch")
-        .args(["-R", "true"])
-        .output()
-        .is_ok_and(|it| it.status.success())
-    {
-        return;
-    }
-
     let test = |expected: Option<String>| {
         drill(move |sim| {
             let expected = expected.clone();
