@@ -112,6 +112,12 @@ impl<'a> Findings<'a> {
             self.write_early(report, failed);
         }
 
+        // With several jobs, a later seed may have failed sooner than the first, and has then been written too.
+        let first_seeds: BTreeSet<u64> = report.failures.iter().filter_map(Failed::first_that_ends).collect();
+        for (_, name) in self.early.extract_if(.., |seed, _| !first_seeds.contains(seed)) {
+            self.folder.release(&name);
+        }
+
         if !report.failures.is_empty() && !budget.stop(&self.interrupt).is_due() {
             let line = "grouping and shrinking the failures; Ctrl-C keeps them as they are, and --shrink-for sets a limit";
             writeln!(progress, "{}", paint(FAINT, line))?;
