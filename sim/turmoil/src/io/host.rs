@@ -46,7 +46,7 @@ impl HostIo {
             return Poll::Ready(());
         }
 
-        state.waiting.push(context.waker().clone());
+        state.wake_in_next_tick(context.waker());
         Poll::Pending
     }
 
@@ -57,7 +57,7 @@ impl HostIo {
         let mut state = self.run.state();
         let (DiskHealth::Dead, fault) = state.host(self.host).health else { return Poll::Ready(()) };
         state.mark(fault);
-        state.waiting.push(context.waker().clone());
+        state.wake_in_next_tick(context.waker());
         Poll::Pending
     }
 
@@ -75,7 +75,7 @@ impl HostIo {
         let host = state.host(self.host);
         let power_losses = host.role.as_ref().map_or(&[][..], |role| &role.power_losses);
         let loses_power = watch.hit_steps().iter().any(|step| power_losses.contains(step));
-        host.hold = if loses_power { Hold::UntilPowerLoss } else { Hold::UntilNextTick };
+        state.hold(self.host, if loses_power { Hold::UntilPowerLoss } else { Hold::UntilNextTick });
         true
     }
 
@@ -168,7 +168,7 @@ impl HostIo {
         } else if is_prompt && may_restart && host.end.is_none() {
             drop(state);
             let end = End::GaveUp(how());
-            self.run.state().host(self.host).end = Some(end);
+            self.run.state().end(self.host, end);
             return true;
         }
         host.end.is_some()

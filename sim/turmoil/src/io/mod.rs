@@ -46,6 +46,8 @@ struct State {
     met: Vec<FaultId>,
     /// The tasks that wait for the next tick.
     waiting: Vec<Waker>,
+    /// False only if no host is held or has ended, and no task waits. Most ticks are like that, and then skip the search for them.
+    may_be_interrupted: bool,
     /// The hosts whose tasks barriers have suspended in this tick, each with the type of its event.
     at_barriers: Vec<(HostIx, TypeId)>,
     /// The hosts whose tasks have passed a barrier in this tick.
@@ -102,6 +104,7 @@ impl RunIo {
             hosts: Vec::new(),
             met: Vec::new(),
             waiting: Vec::new(),
+            may_be_interrupted: false,
             at_barriers: Vec::new(),
             past_barriers: BTreeSet::new(),
         };
@@ -138,6 +141,10 @@ impl RunIo {
     pub(crate) fn begin_tick(&self, now: Instant) -> Vec<(HostIx, End)> {
         let mut state = self.state();
         state.now = now;
+        if !state.may_be_interrupted {
+            return Vec::new();
+        }
+
         state.hosts.iter_mut().for_each(|host| host.hold = Hold::None);
 
         let ended = state
@@ -145,7 +152,9 @@ impl RunIo {
             .iter()
             .enumerate()
             .filter_map(|(index, host)| Some((HostIx(index), host.end.clone()?)));
-        let ended = ended.collect();
+        let ended: Vec<(HostIx, End)> = ended.collect();
+        state.may_be_interrupted = !ended.is_empty();
+
         let waiting = std::mem::take(&mut state.waiting);
         drop(state);
 
@@ -163,12 +172,16 @@ impl RunIo {
 
     pub(crate) fn ended_hosts(&self) -> Vec<HostIx> {
         let state = self.state();
+        if !state.may_be_interrupted {
+            return Vec::new();
+        }
+
         (0..state.hosts.len()).filter(|host| state.hosts[*host].end.is_some()).map(HostIx).collect()
     }
 
     /// Runs the destructors of a host, which must not reach its disk.
     pub(crate) fn crash<T>(&self, host: HostIx, destroy: impl FnOnce() -> T) -> T {
-        self.state().host(host).end = Some(End::Crash);
+        self.state().end(host, End::Crash);
         let result = destroy();
 
         let mut state = self.state();
@@ -227,6 +240,21 @@ impl State {
             self.hosts.resize_with(index + 1, new);
         }
         &mut self.hosts[index]
+    }
+
+    fn hold(&mut self, host: HostIx, hold: Hold) {
+        self.host(host).hold = hold;
+        self.may_be_interrupted = true;
+    }
+
+    fn end(&mut self, host: HostIx, end: End) {
+        self.host(host).end = Some(end);
+        self.may_be_interrupted = true;
+    }
+
+    fn wake_in_next_tick(&mut self, waker: &Waker) {
+        self.waiting.push(waker.clone());
+        self.may_be_interrupted = true;
     }
 
     fn mark(&mut self, fault: Option<FaultId>) {

@@ -86,6 +86,10 @@ impl Cluster<'_> {
         self.inside.suspensions.release(None);
 
         let ended = self.inside.io.begin_tick(self.now);
+        if ended.is_empty() && self.inside.restarts.is_empty() {
+            return false;
+        }
+
         for (host, end) in &ended {
             self.crash_after_failure(*host, end);
         }
