@@ -28,6 +28,8 @@ const REPORT_AGE_MAX: Duration = Duration::from_secs(3);
 const LATE_REPORT_AGE_MAX: Duration = Duration::from_secs(15);
 /// A node reads its view a moment after the commit by which it measures the time.
 const MEASURING_ERROR: Duration = Duration::from_millis(100);
+/// A node reports a peer only if it has lacked it at several heartbeats in a row, which are at least this far apart.
+const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
 
 fn host_of(world: &World, node: &NodeId) -> HostIx {
     let place = world.hosts().iter().position(|host| host.facts.id == *node);
@@ -47,11 +49,13 @@ impl Model {
 
     /// Whether every node has had a prompt store with a steady clock, and has been running, since `window` before `at`.
     fn is_calm(&self, world: &World, at: Instant, window: Duration) -> bool {
-        let is_calm = |host: HostIx| {
-            !self.causes.explain_failure(world, host, at, window)
-                && !self.causes.hosts[host.0].slow.overlaps(at, window + LATE_REPORT_AGE_MAX)
-        };
-        !self.causes.was_store_clock_stepped(at, window) && (0..self.boots.len()).map(HostIx).all(is_calm)
+        (0..self.boots.len()).all(|host| self.is_host_calm(world, HostIx(host), at, window))
+    }
+
+    fn is_host_calm(&self, world: &World, host: HostIx, at: Instant, window: Duration) -> bool {
+        !self.causes.was_store_clock_stepped(at, window)
+            && !self.causes.explain_failure(world, host, at, window)
+            && !self.causes.hosts[host.0].slow.overlaps(at, window + LATE_REPORT_AGE_MAX)
     }
 
     fn report_age_max(&self, world: &World, at: Instant) -> Duration {
@@ -64,13 +68,16 @@ impl Model {
         let host = host_of(world, node);
         let window = self.report_age_max(world, at);
 
-        // Otherwise the store's clock, by which nodes measure the timeout, may differ from true time.
-        let is_exact = self.is_calm(world, at, TAKEOVER_AFTER + window);
-        let least = if is_exact { TAKEOVER_AFTER - MEASURING_ERROR } else { Duration::ZERO };
+        // A node measures the timeout by the store's clock, which may differ from true time unless that node is calm.
+        let may_report = |observer: HostIx, peer: HostIx| {
+            let is_exact = self.is_host_calm(world, observer, at, TAKEOVER_AFTER + window);
+            let least = if is_exact { TAKEOVER_AFTER - MEASURING_ERROR } else { HEARTBEAT_INTERVAL };
+            views.has_lacked(observer, peer, at, window, least)
+        };
 
         let listed = list.iter().map(|other| host_of(world, other));
         let accusers: Vec<HostIx> =
-            listed.filter(|other| views.were_apart(*other, host, at, window, least)).collect();
+            listed.filter(|other| may_report(*other, host) || may_report(host, *other)).collect();
         let side_of = |one: HostIx| {
             accusers.iter().filter(|other| !views.stayed_apart(one, **other, at, window)).count()
         };
@@ -116,7 +123,7 @@ impl Model {
 
         // A restarted peer has to report anew, and a slow one may still have a report from before a heal.
         let is_in_doubt = |other: HostIx| {
-            self.takeover.views.were_apart(host, other, at, LATE_REPORT_AGE_MAX, Duration::ZERO)
+            self.takeover.views.were_apart(host, other, at, LATE_REPORT_AGE_MAX)
                 && (world.host(other).running().is_some()
                     || self.takeover.was_listed(&world.host(other).facts.id, at, LATE_REPORT_AGE_MAX))
         };
@@ -165,9 +172,9 @@ impl Model {
 
             let views = &self.takeover.views;
             let is_whole = |one: &HostIx| {
-                majority.iter().all(|other| {
-                    !views.were_apart(*one, *other, at, TAKEOVER_AFTER + REPORT_AGE_MAX, Duration::ZERO)
-                })
+                majority
+                    .iter()
+                    .all(|other| !views.were_apart(*one, *other, at, TAKEOVER_AFTER + REPORT_AGE_MAX))
             };
             if majority.iter().all(is_whole) && self.is_calm(world, at, DEADLINE) {
                 let why = format!("it has been cut off from a majority of the list for {}", span(DEADLINE));

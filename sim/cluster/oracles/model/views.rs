@@ -47,19 +47,24 @@ impl Views {
         [(one, other), (other, one)].into_iter().filter_map(|pair| self.0.get(&pair)).flatten()
     }
 
-    /// Whether, at some time in the last `window`, one of two hosts had lacked the other for `least`.
-    pub(super) fn were_apart(
+    /// Whether, at some time in the last `window`, a host had lacked a peer for `least`.
+    pub(super) fn has_lacked(
         &self,
-        one: HostIx,
-        other: HostIx,
+        host: HostIx,
+        peer: HostIx,
         at: Instant,
         window: Duration,
         least: Duration,
     ) -> bool {
-        self.between(one, other).any(|absence| {
+        self.0.get(&(host, peer)).into_iter().flatten().any(|absence| {
             let until = absence.until.unwrap_or(at);
             until.after(window) >= at && until.since(absence.from) >= least
         })
+    }
+
+    /// Whether one of two hosts has lacked the other at some time in the last `window`.
+    pub(super) fn were_apart(&self, one: HostIx, other: HostIx, at: Instant, window: Duration) -> bool {
+        self.between(one, other).any(|absence| absence.until.is_none_or(|until| until.after(window) >= at))
     }
 
     /// Whether one of two hosts has lacked the other throughout the last `window`.
