@@ -3,6 +3,9 @@
 //! Cheap enough to check after every input, except for the audit: it adds up all rows, so callers do that only when
 //! the rows have changed ([`rows_version`]).
 
+use std::cell::OnceCell;
+
+use firedrill_core::issuance::audit::Audit;
 use firedrill_core::issuance::election::Decision;
 use firedrill_core::node::Node;
 
@@ -10,13 +13,16 @@ use super::words::amount;
 use crate::scenario::catalog::figure_name;
 use crate::scenario::model::{Bound, Fact};
 
+/// The audit of one state of one node, computed when a fact first needs it. It is `None` if the rows are not plausible.
+pub(super) type SharedAudit = OnceCell<Option<Audit>>;
+
 /// Changes with the rows that a node has; `None` without issuance.
 pub(super) fn rows_version(node: &Node) -> Option<u64> {
     node.issuance().map(|issuance| issuance.spine().version())
 }
 
 /// Whether the fact is true of this node; `None` for one without issuance, and for facts about other things.
-pub(super) fn holds(fact: &Fact, node: &Node) -> Option<bool> {
+pub(super) fn holds(fact: &Fact, node: &Node, audit: &SharedAudit) -> Option<bool> {
     let issuance = node.issuance()?;
     Some(match fact {
         Fact::Lease { holder, epoch, .. } => {
@@ -31,7 +37,8 @@ pub(super) fn holds(fact: &Fact, node: &Node) -> Option<bool> {
             last.is_some_and(|last| last.index() == *decision && names(last, successor.as_ref()))
         }
         Fact::Audit { figure, value, .. } => {
-            let reading = issuance.audit().ok().map(|audit| figure.of(&audit));
+            let audit = audit.get_or_init(|| issuance.audit().ok());
+            let reading = audit.as_ref().map(|audit| figure.of(audit));
             reading.is_some_and(|reading| meets(*value, reading, None))
         }
         Fact::View { .. }

@@ -16,7 +16,7 @@ use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::node::Node;
 use firedrill_core::time::Instant;
 
-use super::belief::meets;
+use super::belief::{SharedAudit, meets};
 use super::{belief, stored, timeline, words};
 use crate::engine::{Engine, HostState, Step, clocks};
 use crate::scenario::catalog;
@@ -41,6 +41,7 @@ struct Witness<'a> {
     host: HostIx,
     node: &'a Node,
     metrics: &'a dyn Fn() -> Metrics,
+    audit: &'a SharedAudit,
 }
 
 /// The whole cluster, for queries.
@@ -203,6 +204,7 @@ impl<'s> Expectations<'s> {
 
     #[inline(never)]
     fn ask(&mut self, by_host: fn(&Open) -> &[Vec<usize>], step: &Step<'_>) {
+        let audit = &SharedAudit::new();
         for ix in by_host(&self.verdicts.open)[step.host.0].clone() {
             let fact = &self.scenario.expects[ix].fact;
             if let Fact::Audit { .. } = fact {
@@ -212,7 +214,7 @@ impl<'s> Expectations<'s> {
                     continue;
                 }
             }
-            let witness = Witness { host: step.host, node: step.node, metrics: &|| step.metrics() };
+            let witness = Witness { host: step.host, node: step.node, metrics: &|| step.metrics(), audit };
             let says = says(fact, witness, &self.truth);
             if std::mem::replace(&mut self.verdicts.says[ix][step.host.0], says) != says {
                 let told = || vec![testify(self.scenario, step.host, fact, witness, &self.truth)];
@@ -410,7 +412,9 @@ impl Everybody<'_> {
         for host in asked(self.scenario, fact) {
             if self.engine.state(host) != HostState::Down {
                 let metrics = || self.engine.metrics(host).unwrap_or_default();
-                self.engine.with_node(host, &mut |node| ask(host, Witness { host, node, metrics: &metrics }));
+                let audit = &SharedAudit::new();
+                self.engine
+                    .with_node(host, &mut |node| ask(host, Witness { host, node, metrics: &metrics, audit }));
             }
         }
     }
@@ -474,7 +478,9 @@ fn says(fact: &Fact, witness: Witness<'_>, truth: &Truth) -> Option<bool> {
             Some(reading.is_some_and(|reading| meets(*value, reading, None)))
         }
         Fact::Claim(row, claim) => believed(row, witness, truth).map(|belief| claim.is_met_by(&belief)),
-        Fact::Lease { .. } | Fact::Decision { .. } | Fact::Audit { .. } => belief::holds(fact, node),
+        Fact::Lease { .. } | Fact::Decision { .. } | Fact::Audit { .. } => {
+            belief::holds(fact, node, witness.audit)
+        }
         Fact::Event(_) | Fact::Balance { .. } | Fact::Session { .. } => None,
     }
 }

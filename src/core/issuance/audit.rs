@@ -14,8 +14,9 @@
 #[cfg(test)]
 mod tests;
 
-use alloc::collections::{BTreeMap, BTreeSet};
+use alloc::collections::{BTreeMap, BinaryHeap};
 use alloc::vec::Vec;
+use core::cmp::Reverse;
 
 use serde::{Deserialize, Serialize};
 
@@ -112,18 +113,18 @@ impl Audit {
         openings.sort_unstable();
         let mut openings = openings.into_iter().peekable();
         // The row that ends first comes first.
-        let mut open = BTreeSet::<Open>::new();
+        let mut open = BinaryHeap::<Reverse<Open>>::new();
         let (mut covered, mut at) = (0_u64, Window(0));
         loop {
             let next = openings.peek().map(|opening| opening.floor);
             if open.len() == 1
-                && let Some(alone) = open.pop_first()
+                && let Some(Reverse(alone)) = open.pop()
             {
-                open.insert(alone.undisturbed_until(next));
+                open.push(Reverse(alone.undisturbed_until(next)));
             }
-            let closing = open.first().map(|row| row.window);
+            let closing = open.peek().map(|Reverse(row)| row.window);
             let Some(edge) = closing.into_iter().chain(next).min() else { break };
-            if let Some(Open { rate, .. }) = open.first() {
+            if let Some(Reverse(Open { rate, .. })) = open.peek() {
                 let windows = edge.since(at);
                 covered += windows;
                 let amount = rate.checked_mul(windows).map_err(beyond("supply"))?;
@@ -134,14 +135,15 @@ impl Audit {
             }
             at = edge;
             let mut closed = 0;
-            while open.first().is_some_and(|row| row.window == edge) {
-                let row = open.pop_first();
+            while open.peek().is_some_and(|Reverse(row)| row.window == edge) {
                 closed += 1;
-                open.extend(row.and_then(Open::next));
+                if let Some(following) = open.pop().and_then(|Reverse(row)| row.next()) {
+                    open.push(Reverse(following));
+                }
             }
             self.duplicates += u64::saturating_sub(closed, 1);
             while let Some(opening) = openings.next_if(|opening| opening.floor == edge) {
-                open.insert(opening.row);
+                open.push(Reverse(opening.row));
             }
         }
         // Every covered window lies above the lowest watermark and not above the highest window.
