@@ -1,6 +1,6 @@
 //! Lost members, the verbs `failover` and `read_only`, and the signal of `stop`.
 
-use super::situations::{PYTHON, campaign, cells, counter, edited};
+use super::situations::{PYTHON, campaign, cells, cells_with_doubt, counter, edited};
 use super::{IDLE, Stack, assert_has, lines};
 
 #[test]
@@ -15,6 +15,17 @@ check = [{{ name = 'sound', on = '{on}', after_recovery = 'true' }}]"
     assert_has(&stack("'db-1'", "db").run(0)["basis"], "db-1 stayed down");
     stack("['db-1', 'db-2']", "db").run(4);
     stack("'db-1'", "db-1").run(4);
+}
+
+#[tier::ci]
+#[test]
+fn a_dependency_that_only_the_last_check_asks_still_gets_its_faults() {
+    let stack =
+        counter(&format!("[client.user]\n[[check]]\nname = 'serves'\nafter_recovery = '{PYTHON} probe db'"));
+    let report = campaign(&stack, "kill", 5, 0);
+
+    assert_eq!(cells_with_doubt(&report, "no_effect"), [""; 0]);
+    assert!(cells(&report, "not_judged").contains(&"db power loss".to_owned()), "{}", report["survival"]);
 }
 
 #[tier::nightly]

@@ -19,7 +19,7 @@ pub(crate) struct ServiceWork {
     pub(crate) resumed_callers: Vec<HostIx>,
     /// The time from the end of the last fault until it served again, in microseconds.
     pub(crate) resumed_after_us: Option<u64>,
-    /// The other services and the clients that have asked it before the first fault.
+    /// The other services and the clients that have asked it before the first fault and the time limit.
     pub(crate) callers: Vec<CallerSpan>,
     /// The other hosts whose programs mount a shared volume that it has changed.
     pub(crate) volume_sharers: Vec<HostIx>,

@@ -327,10 +327,13 @@ fn short_work(
         let all = record.services.iter().flat_map(|work| &work.callers);
         spans.extend(all.filter(|caller| service.hosts.contains(&caller.host)));
     }
-    let first_us = spans.iter().map(|span| span.first_us).min()?;
-    let last_us = spans.iter().map(|span| span.last_us).max()?;
 
+    // The survey runs longer than a random drill, which would drop a fault that comes after its time limit.
     let limit = like.time_limit.min(OBSERVED_MAX);
+    spans.retain(|span| span.first_us < micros(limit));
+    let first_us = spans.iter().map(|span| span.first_us).min()?;
+    let last_us = spans.iter().map(|span| span.last_us).max()?.min(micros(limit) - 1);
+
     let whole_takes = whole.short_work.as_ref().map_or(limit, |work| *work.end() - *work.start());
     let is_short = last_us - first_us < micros(whole_takes) / 4 * 3;
 

@@ -123,7 +123,7 @@ impl Exchanges {
         }
     }
 
-    /// A request or a datagram has arrived, and no fault has come yet.
+    /// A request or a datagram has arrived, before the first fault and the time limit.
     pub(super) fn note_caller(&mut self, now: Instant, server: HostIx, caller: HostIx) {
         let first = CallerSpan { host: caller, requests: 0, first_us: now.as_micros(), last_us: 0 };
         let span = self.hosts[server.0].callers.entry(caller).or_insert(first);

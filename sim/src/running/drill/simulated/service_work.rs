@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use firedrill_world::{HostIx, micros};
+use firedrill_world::{HostIx, Instant, micros};
 
 use super::Simulated;
 use super::requests::FaultSpan;
@@ -17,7 +17,9 @@ impl<S: System> Simulated<'_, S> {
         let now = self.now();
         let stack = &self.settings.stack;
 
-        if self.first_fault.is_none() {
+        // The requests of the last checks are no work at which a fault could aim.
+        let is_in_drill = now < Instant::ZERO.after(self.scenario.time_limit);
+        if self.first_fault.is_none() && is_in_drill {
             if let Traffic::Asked(_, Request { caller: Caller::Host(caller), .. }) = traffic {
                 self.exchanges.note_caller(now, host, *caller);
             } else if let Traffic::Datagram(Some(to)) = traffic {
