@@ -5,12 +5,16 @@
 
 use std::io::{PipeReader, Read, Write};
 use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
+use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 
 use firedrill::stop::SharedMemory;
+use rustix::thread::futex;
 
-static IS_TAKEN: AtomicBool = AtomicBool::new(false);
+const FREE: u32 = 0;
+const TAKEN: u32 = 1;
+
+/// A bare futex, because a forked copy releases the lock without having its guard.
+static LOCK: AtomicU32 = AtomicU32::new(FREE);
 
 /// Held by the only simulation of this process.
 pub(crate) struct Alone;
@@ -18,8 +22,9 @@ pub(crate) struct Alone;
 impl Alone {
     /// Waits until nobody else has it.
     pub(crate) fn wait() -> Self {
-        while IS_TAKEN.swap(true, Ordering::Acquire) {
-            std::thread::sleep(Duration::from_micros(100));
+        while LOCK.swap(TAKEN, Ordering::Acquire) == TAKEN {
+            // It fails if the lock has become free meanwhile, or after a signal.
+            let _ = futex::wait(&LOCK, futex::Flags::PRIVATE, TAKEN, None);
         }
         Self
     }
@@ -27,7 +32,8 @@ impl Alone {
 
 impl Drop for Alone {
     fn drop(&mut self) {
-        IS_TAKEN.store(false, Ordering::Release);
+        LOCK.store(FREE, Ordering::Release);
+        futex::wake(&LOCK, futex::Flags::PRIVATE, 1).expect("the address is valid");
     }
 }
 
