@@ -145,7 +145,7 @@ fn a_file_in_the_way_of_the_findings_is_told_before_anything_is_played() {
 fn what_cannot_be_kept_is_told_in_full_all_the_same() {
     // Nobody may create a folder there, whoever runs the test.
     let kept = "/proc/findings";
-    let clean = firedrill(&["fuzz", "--seeds", "2..4", "--keep", kept, "--quiet"]);
+    let clean = firedrill(&["fuzz", "--profile", "gossip", "--seeds", "2..4", "--keep", kept, "--quiet"]);
     ended(&clean, 0);
     assert_eq!(text(&clean.stderr), "");
     let fuzz = |format: &str| {

@@ -1,7 +1,9 @@
 //! Simulated time, and what programs can learn of the real machine.
 
 use std::fs;
+use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::sync::LazyLock;
 use std::time::SystemTime;
 
 use serde_json::Value;
@@ -16,12 +18,20 @@ fn drill(program: &str) -> String {
 
 impl Stack {
     fn compiled() -> Self {
-        let stack = Self::new("").with("machine.c", include_str!("machine.c"));
-        let compiler = Command::new("cc")
-            .args(["-O1", "machine.c", "-o", "machine", "-pthread", "-ldl"])
-            .current_dir(&stack.0)
-            .status();
-        assert!(compiler.unwrap().success());
+        static PROGRAM: LazyLock<PathBuf> = LazyLock::new(|| {
+            let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/stacks/machine.c");
+            // cargo-nextest gives each test a process.
+            let program =
+                Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("machine-{}", std::process::id()));
+
+            let mut compiler = Command::new("cc");
+            compiler.arg("-O1").arg(source).arg("-o").arg(&program).args(["-pthread", "-ldl"]);
+            assert!(compiler.status().unwrap().success());
+            program
+        });
+
+        let stack = Self::new("");
+        fs::hard_link(&*PROGRAM, stack.0.join("machine")).unwrap();
         stack
     }
 

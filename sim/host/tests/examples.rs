@@ -17,11 +17,20 @@ use crate::{example, parse};
 
 /// Where the files expect the programs: in the folder from which people call firedrill.
 const BUILT: &str = "target/debug/examples/";
+const MINI_REDIS: &str = "target/mini-redis/debug/mini-redis-server";
+
+/// The server that `.ci/servers` builds.
+pub(crate) fn mini_redis() -> String {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).expect("this package is in sim/host");
+    root.join(MINI_REDIS).display().to_string()
+}
 
 fn scenario(path: &Path) -> DrillSpec {
     let text = fs::read_to_string(path).expect("it can be read");
-    assert!(text.contains(BUILT), "{}: names no program of examples", path.display());
+    assert!(text.contains(BUILT) || text.contains(MINI_REDIS), "{}: names no example", path.display());
+
     let text = text.replace(BUILT, &format!("{}/", example("").display()));
+    let text = text.replace(MINI_REDIS, &mini_redis());
     parse(&text).unwrap_or_else(|problems| panic!("{problems}"))
 }
 

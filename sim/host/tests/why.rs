@@ -7,7 +7,7 @@ use firedrill::command;
 use firedrill::exit::Exit;
 use firedrill_host::Programs;
 
-use crate::example;
+use crate::examples::mini_redis;
 
 /// Short, and with a server that starts fast: it is played hundreds of times.
 const DRILL: &str = r#"
@@ -25,7 +25,7 @@ fn lost_writes_are_traced_to_the_restart_and_the_page_has_what_clients_were_told
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR"));
     let [file, page] =
         ["why-program.toml", "why-program.html"].map(|name| folder.join(name).display().to_string());
-    fs::write(&file, DRILL.replace("SERVER", &example("mini-redis").to_string_lossy())).unwrap();
+    fs::write(&file, DRILL.replace("SERVER", &mini_redis())).unwrap();
     let args = ["why", &file, "--moments=2", "--futures=20", "--report", &page].map(str::to_owned);
     let (mut out, mut err) = (Vec::new(), Vec::new());
     let exit = command::run(&Programs, folder, args, &mut out, &mut err);

@@ -299,7 +299,8 @@ fn withdrawals(holds_lock: bool) -> Drill {
             let lock = Rc::new(tokio::sync::Mutex::new(()));
 
             for _ in 0..2 {
-                let (balance, lock) = (Rc::clone(&balance), Rc::clone(&lock));
+                let balance = Rc::clone(&balance);
+                let lock = Rc::clone(&lock);
                 tokio::task::spawn_local(async move {
                     let _guard = if holds_lock { Some(lock.lock().await) } else { None };
                     if balance.get() >= 10 {

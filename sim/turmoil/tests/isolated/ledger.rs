@@ -88,7 +88,8 @@ async fn serve(bug: Bug) -> turmoil::Result {
 
     tokio::task::spawn_local(async move {
         while let Ok((mut stream, _)) = listener.accept().await {
-            let (ledger, report) = (Rc::clone(&ledger), report.clone());
+            let ledger = Rc::clone(&ledger);
+            let report = report.clone();
             tokio::task::spawn_local(async move {
                 let id = stream.read_u8().await?;
                 match deposit(&ledger, id, bug).await {
