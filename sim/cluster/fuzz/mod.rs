@@ -52,12 +52,13 @@ mod tests {
     use crate::scenario::{LoadOptions, Scenario};
 
     /// What is drawn is a scenario like any other: written to a file, it is the same drill.
-    #[tier::nightly]
+    #[tier::ci]
     #[test]
     fn a_drawn_drill_reads_back_from_its_file_as_the_same_drill() {
         std::thread::scope(|scope| {
             for profile in PROFILES {
-                let seeds = if profile.name() == "gossip" { 300 } else { 60 };
+                // A turn of `promises` through all of its situations takes about 200 seeds.
+                let seeds = if ["gossip", "promises"].contains(&profile.name()) { 300 } else { 60 };
                 scope.spawn(move || (0..seeds).for_each(|seed| reads_back(*profile, seed)));
             }
         });
@@ -75,7 +76,9 @@ mod tests {
             )
             .unwrap_or_else(|report| panic!("seed {seed}, {venue:?}: {report:?}\n{text}"));
             assert_eq!(read.to_toml(), text, "seed {seed}");
-            if venue == Venue::Fast {
+
+            // Playing takes far longer than reading.
+            if venue == Venue::Fast && tier::is_nightly!() {
                 let digest = |scenario| {
                     crate::drill::run(scenario, &options(scenario, venue, None)).expect("it runs").digest
                 };

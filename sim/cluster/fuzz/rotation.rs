@@ -224,7 +224,7 @@ pub(crate) fn medley(cluster: &Scenario, seed: u64, venue: Venue) -> Scenario {
         Planned { at_ms: restart_ms, lasts_ms: None, action: on("restart", victim) },
         Planned {
             at_ms: step_ms,
-            lasts_ms: Some(2_000),
+            lasts_ms: None,
             action: on("clock_step", Target::ANY).with("by", Value::Offset(by_us)),
         },
     ];

@@ -435,7 +435,8 @@ fn step_clock_ahead(situation: &mut Situation) {
     let silence_ms = ms(situation.settings.silence());
     let by = offset(situation.draw.pick(&[3 * silence_ms, 3_600_000]), true);
     let at_ms = situation.calm_ms();
-    situation.during(at_ms, 2 * silence_ms, on("clock_step", one(situation.issuer())).with("by", by));
+    situation.at(at_ms, on("clock_step", one(situation.issuer())).with("by", by));
+    situation.wait_until(at_ms + 2 * silence_ms);
 }
 
 /// Gives one node, which is not the issuer, a rate of its own.
