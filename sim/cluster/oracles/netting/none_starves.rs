@@ -16,6 +16,8 @@ use crate::truth::broken::Broken;
 #[derive(Debug, Clone, Copy, Default)]
 struct Passed {
     looks: u64,
+    /// How many sessions those lists had room for. Nodes may have different limits.
+    room: u64,
     /// Most that were unsettled meanwhile.
     most: u64,
 }
@@ -49,12 +51,13 @@ impl Auditor for NoneStarves {
         let mut passed = BTreeMap::new();
         for (session, _) in unsettled().filter(|(id, _)| listed.iter().all(|one| one.session != **id)) {
             let before = self.passed.get(session).copied().unwrap_or_default();
-            let now = Passed { looks: before.looks + 1, most: before.most.max(many) };
-            if now.looks >= now.most.div_ceil(u64::from(*limit).max(1)) {
+            let room = before.room + u64::from(*limit).max(1);
+            let now = Passed { looks: before.looks + 1, room, most: before.most.max(many) };
+            if now.room >= now.most {
                 return Err(Broken::new(
                     asker(tracker, transaction),
-                    format!("{session} was passed over for the {}th time in a row", now.looks),
-                    format!("at most {} were unsettled, and {limit} are listed at a time", now.most),
+                    format!("{session} was passed over {} times in a row", now.looks),
+                    format!("at most {} were unsettled, and those lists had room for {room}", now.most),
                 ));
             }
             passed.insert(session.clone(), now);

@@ -64,6 +64,7 @@ pub(super) struct Client {
 
     pub(super) database: Database,
     pub(super) booted_on: Database,
+    booted_at: Instant,
     pub(super) redirected_at: Option<Instant>,
     /// Since when it has had a state folder.
     pub(super) state_folder: Option<Instant>,
@@ -190,6 +191,7 @@ impl Ledger {
             listed_at: Instant::ZERO,
             database: Database::Original,
             booted_on: Database::Original,
+            booted_at: Instant::ZERO,
             redirected_at: None,
             state_folder: None,
             transfer: None,
@@ -272,6 +274,7 @@ impl Ledger {
         let client = &mut self.clients[host.0];
         client.disturb(now, Duration::ZERO, verification(settings));
         client.booted_on = client.database;
+        client.booted_at = now;
         client.transfer = None;
         client.has_lost_transfer = false;
         client.payment = None;
@@ -462,7 +465,10 @@ impl Ledger {
             (Request::Open { session, .. }, Answer::Opened { .. }) => {
                 let is_prompt =
                     client.is_unimpaired() && client.hangs_until <= now && !self.has_late_requests;
-                let writer = (is_prompt && awake.contains(host)).then_some(host);
+                // A request of the previous process may still have been in flight.
+                let is_of_this_boot = now.since(client.booted_at) > settings.trip() + settings.lag();
+                let writer = (is_prompt && is_of_this_boot && awake.contains(host)).then_some(host);
+
                 let is_unsettled = transaction
                     .store
                     .sessions
