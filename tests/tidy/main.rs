@@ -243,7 +243,8 @@ fn has_unsafe(file: &File) -> bool {
     let is_keyword = |line: &str| {
         ["{", "fn", "impl", "extern", "trait"].iter().any(|next| line.contains(&["unsafe", next].join(" ")))
     };
-    file.text.lines().any(|line| !line.trim_start().starts_with("//") && is_keyword(line))
+    file.text.contains("unsafe")
+        && file.text.lines().any(|line| !line.trim_start().starts_with("//") && is_keyword(line))
 }
 
 #[test]

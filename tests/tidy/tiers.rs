@@ -39,6 +39,45 @@ fn an_ignored_test_runs_somewhere() {
     );
 }
 
+/// A library or a command without unit tests has `test = false`, which saves building an empty binary.
+#[test]
+fn a_target_that_cargo_does_not_test_has_no_tests() {
+    let sources = files(&["rs"]);
+
+    let mut checked = 0;
+    let mut offences = Vec::new();
+    for file in files(&["toml"]).iter().filter(|file| file.path.ends_with("Cargo.toml")) {
+        let manifest: toml::Table = file.text.parse().expect("a manifest is TOML");
+        let package = file.path.trim_end_matches("Cargo.toml");
+        let is_untested = |target: &&toml::Value| target.get("test") == Some(&false.into());
+
+        let commands = manifest.get("bin").and_then(toml::Value::as_array).into_iter().flatten();
+        let path_of = |command: &toml::Value| {
+            let path = command.get("path").and_then(toml::Value::as_str);
+            format!("{package}{}", path.unwrap_or("src/main.rs"))
+        };
+        let commands: Vec<String> = commands.filter(is_untested).map(path_of).collect();
+
+        let has_untested_library = manifest.get("lib").filter(is_untested).is_some();
+        let is_in_library = |path: &str| {
+            let inside = path.strip_prefix(package).filter(|_| has_untested_library);
+            inside.is_some_and(|path| !path.starts_with("tests/") && !path.starts_with("examples/"))
+        };
+
+        for source in
+            sources.iter().filter(|source| commands.contains(&source.path) || is_in_library(&source.path))
+        {
+            checked += 1;
+            if source.text.contains("#[test]") || source.text.contains("#[cfg(test)]") {
+                offences.push(source.path.clone());
+            }
+        }
+    }
+
+    assert!(checked > 0, "no library or command has `test = false`: does the search still work?");
+    report(&offences, "Nothing runs these tests: remove `test = false` from their target in Cargo.toml.");
+}
+
 #[test]
 fn a_test_binary_that_cargo_leaves_out_runs_somewhere() {
     let scripts = script("run") + &script("nightly");
