@@ -60,8 +60,7 @@ fn the_published_answers_are_given_and_the_failures_go_away_without_the_steps_th
     let answers = include_str!("why-answers.txt");
     let rows: Vec<&str> = answers.lines().filter(|line| !line.starts_with('#')).collect();
     assert!(rows.len() >= 30);
-    let most = if tier::is_nightly!() { rows.len() } else { 3 };
-    rows.into_iter().take(most).for_each(check);
+    rows.into_iter().for_each(check);
 }
 
 #[test]

@@ -123,9 +123,13 @@ pub(crate) fn in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R 
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     let next = AtomicUsize::new(0);
     let results = Mutex::new(Vec::new());
+    let test = std::thread::current();
     std::thread::scope(|scope| {
-        for _ in 0..threads {
-            scope.spawn(|| {
+        for number in 0..threads {
+            // A stack takes the name of its folder from its thread.
+            let thread =
+                std::thread::Builder::new().name(format!("{}::{number}", test.name().unwrap_or("test")));
+            let spawned = thread.spawn_scoped(scope, || {
                 while let Some((index, item)) = Some(next.fetch_add(1, Ordering::Relaxed))
                     .and_then(|index| Some((index, items.get(index)?)))
                 {
@@ -133,6 +137,7 @@ pub(crate) fn in_parallel<T: Sync, R: Send>(items: &[T], work: impl Fn(&T) -> R 
                     results.lock().unwrap_or_else(PoisonError::into_inner).push((index, result));
                 }
             });
+            spawned.expect("a thread can be started");
         }
     });
     let mut results = results.into_inner().unwrap_or_else(PoisonError::into_inner);

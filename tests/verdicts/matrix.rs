@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use crate::common::in_parallel;
 use crate::stacks::{NO_REQUESTS, Stack};
 
 /// A prime, so that the sample does not keep step with a dimension.
@@ -254,24 +255,24 @@ step = [{steps}]
 #[test]
 fn no_defect_passes_and_every_twin_does() {
     let stride = if tier::is_nightly!() { 1 } else { USUAL_STRIDE };
-    let mut twins = BTreeSet::new();
-    let mut wrong = Vec::new();
+    let cases: Vec<(usize, Case)> = all_cases().into_iter().enumerate().step_by(stride).collect();
 
-    for (number, case) in all_cases().into_iter().enumerate().step_by(stride) {
+    let passed_defects = in_parallel(&cases, |(number, case)| {
         // A campaign refuses a stack that does not come up.
         let is_in_setup = case.phase == Phase::Start && case.route != Route::Run;
-        let (code, output) = case.play(&case.defect(number));
-        if !(matches!(code, 1 | 3 | 4) || code == 2 && is_in_setup) {
-            wrong.push(format!("{case:?} exits with {code}:\n{output}"));
-        }
+        let (code, output) = case.play(&case.defect(*number));
+        let is_noticed = matches!(code, 1 | 3 | 4) || code == 2 && is_in_setup;
+        (!is_noticed).then(|| format!("{case:?} exits with {code}:\n{output}"))
+    });
 
-        if twins.insert(format!("{:?}", Case { defect: Defect::Exit, ..case })) {
-            let (code, output) = case.play(":");
-            if code != 0 {
-                wrong.push(format!("the twin of {case:?} exits with {code}:\n{output}"));
-            }
-        }
-    }
+    let mut seen = BTreeSet::new();
+    let mut twins = cases;
+    twins.retain(|(_, case)| seen.insert(format!("{:?}", Case { defect: Defect::Exit, ..*case })));
+    let failed_twins = in_parallel(&twins, |(_, case)| {
+        let (code, output) = case.play(":");
+        (code != 0).then(|| format!("the twin of {case:?} exits with {code}:\n{output}"))
+    });
 
+    let wrong: Vec<String> = passed_defects.into_iter().chain(failed_twins).flatten().collect();
     assert!(wrong.is_empty(), "{} wrong verdicts:\n{}", wrong.len(), wrong.join("\n"));
 }

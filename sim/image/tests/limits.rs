@@ -103,7 +103,7 @@ fn configurations_add_up() {
 /// Opens an image in a child process that has 1 GB of address space.
 fn assert_under_cap(scratch: &Scratch, source: &str, expected: &str) {
     let output = Command::new("sh")
-        .args(["-ec", r#"ulimit -v 1000000; exec "$0" --ignored --nocapture limits::full_size"#])
+        .args(["-ec", r#"ulimit -v 1000000; exec "$0" --include-ignored --nocapture limits::full_size"#])
         .arg(std::env::current_exe().unwrap())
         .env("CAPPED_IMAGE", scratch.path(source))
         .env("CAPPED_OUTCOME", expected)

@@ -387,23 +387,33 @@ fn scenarios() -> Vec<PathBuf> {
     files
 }
 
+fn read_drill(path: &Path) -> (String, Table) {
+    let name = path.file_stem().expect("it has a name").to_string_lossy().into_owned();
+    let file = std::fs::read_to_string(path).expect("it is text").parse().expect("it is TOML");
+    (name, file)
+}
+
+#[tier::ci]
+#[test]
+fn the_drills_that_cannot_be_judged_from_outside_are_listed() {
+    let reason =
+        |(name, file): (String, Table)| Some(format!("{name}: {}", translated(&file, THIS_BUILD).err()?));
+    let left_out: Vec<String> = scenarios().iter().map(|path| read_drill(path)).filter_map(reason).collect();
+
+    insta::assert_snapshot!("left_out", left_out.join("\n"));
+}
+
 #[tier::nightly]
 #[test]
 #[allow(clippy::print_stderr, reason = "it reports each drill")]
 fn the_binary_that_ships_passes_the_drills_of_the_cluster() {
     let wanted = std::env::var("FIREDRILL_TEST_OUTSIDE").ok();
     let oldest = std::env::var("FIREDRILL_TEST_OLDEST").ok();
-    let (mut failed, mut played, mut left_out) = (Vec::new(), 0, Vec::new());
+    let mut failed = Vec::new();
+    let mut played = 0;
     for path in scenarios() {
-        let file: Table = std::fs::read_to_string(&path).expect("it is text").parse().expect("it is TOML");
-        let name = path.file_stem().expect("it has a name").to_string_lossy().into_owned();
-        let scenario = match translated(&file, oldest.as_deref().unwrap_or(THIS_BUILD)) {
-            Ok(scenario) => scenario,
-            Err(why) => {
-                left_out.push(format!("{name}: {why}"));
-                continue;
-            }
-        };
+        let (name, file) = read_drill(&path);
+        let Ok(scenario) = translated(&file, oldest.as_deref().unwrap_or(THIS_BUILD)) else { continue };
         played += 1;
         if wanted.as_ref().map_or(played % SAMPLE != 0, |wanted| !path.to_string_lossy().contains(wanted)) {
             continue;
@@ -426,7 +436,6 @@ fn the_binary_that_ships_passes_the_drills_of_the_cluster() {
             failed.push(format!("{name}: {}", complaints.join("\n    ")));
         }
     }
-    insta::assert_snapshot!("left_out", left_out.join("\n"));
     assert!(failed.is_empty(), "{} drills fail from outside:\n  {}", failed.len(), failed.join("\n  "));
     assert!(played > 90, "{played} drills can be judged from outside");
 }

@@ -69,8 +69,8 @@ found! {
 /// Plays a few seeds, or at night so many of the day's own.
 fn assert_passes(like: &DrillSpec, at_night: u64) {
     let seeds = seeds_of_the_day(at_night, 8);
-    let (from, count) = (seeds.start, seeds.end - seeds.start);
-    let played = fuzz::aimed_campaign(&Programs, Seeds { from, to: from + count }, like);
+    let count = seeds.end - seeds.start;
+    let played = fuzz::aimed_campaign(&Programs, Seeds { from: seeds.start, to: seeds.end }, like);
     assert_eq!((played.seeds, played.refused, played.found), (count, None, Vec::new()), "{}", like.name);
 }
 
