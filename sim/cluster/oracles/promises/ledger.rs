@@ -84,6 +84,7 @@ pub(super) struct Client {
 
     pub(super) is_evicted: bool,
     pub(super) evicted_at: Option<Instant>,
+    pub(super) readmitted_at: Instant,
     pub(super) listed_at: Instant,
     /// When it was last evicted, readmitted or removed from the list.
     pub(super) unlisted_at: Instant,
@@ -188,6 +189,7 @@ impl Ledger {
             accepted_at: None,
             transferred_after_backup_at: None,
             evicted_at: None,
+            readmitted_at: Instant::ZERO,
             listed_at: Instant::ZERO,
             database: Database::Original,
             booted_on: Database::Original,
@@ -380,6 +382,9 @@ impl Ledger {
                 if std::mem::replace(&mut client.is_evicted, *is_evicted) != *is_evicted {
                     client.unlisted_at = now;
                     client.evicted_at = is_evicted.then_some(now);
+                    if !*is_evicted {
+                        client.readmitted_at = now;
+                    }
                 }
                 if *is_evicted {
                     self.list = self.list.without(host);

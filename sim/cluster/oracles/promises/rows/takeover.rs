@@ -137,8 +137,11 @@ fn beating_since(facts: &Facts, moment: Instant) -> HostSet {
 
 /// `host` has to be gone from the lists of `observers`. At least one of those must be able to take its scopes.
 fn removed(facts: &Facts, host: HostIx, observers: HostSet, since: Instant) -> Option<Due> {
-    let has_heir = observers.without(host).iter().any(|node| !facts.ledger.clients[node.0].is_evicted);
-    has_heir.then(|| Due::new(since, observers.iter().all(|node| !facts.process(node).owners.contains(host))))
+    let others = observers.without(host).iter().map(|node| &facts.ledger.clients[node.0]);
+    let has_heir_since = others.filter(|other| !other.is_evicted).map(|heir| heir.readmitted_at).min()?;
+
+    let is_gone = observers.iter().all(|node| !facts.process(node).owners.contains(host));
+    Some(Due::new(since.max(has_heir_since), is_gone))
 }
 
 fn silence_a_node(situation: &mut Situation) {
