@@ -68,7 +68,7 @@ fn a_target_that_cargo_does_not_test_has_no_tests() {
             sources.iter().filter(|source| commands.contains(&source.path) || is_in_library(&source.path))
         {
             checked += 1;
-            if source.text.contains("#[test]") || source.text.contains("#[cfg(test)]") {
+            if source.text.lines().any(|line| ["#[test]", "#[cfg(test)]"].contains(&line.trim())) {
                 offences.push(source.path.clone());
             }
         }

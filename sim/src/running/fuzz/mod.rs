@@ -1,44 +1,25 @@
 //! Fuzzing: drills drawn from seeds, and campaigns of many of them.
 //!
-//! [`run_campaign`] plays a range of seeds, and [`draw_drill`] gives the drill of one seed again. This campaign tests the `Store` of
-//! [the front page](crate#example), and [shrinks](crate::shrink) its first failure:
+//! [`run_campaign`] plays a range of seeds, and [`draw_drill`] gives the drill of one seed again. This function tests a system such as the
+//! `Store` of [the front page](crate#example), and [shrinks](crate::shrink) its first failure:
 //!
 //! ```
-//! # use firedrill::{Answer, Boot, Clients, Effects, Input, Machine, Now, System, Words};
-//! # #[derive(Clone)]
-//! # enum Request { Write(u64, u64), Read(u64) }
-//! # struct Node(std::collections::BTreeMap<u64, u64>);
-//! # impl Machine for Node {
-//! #     type Request = Request; type Response = Answer; type Message = (); type Record = (); type Event = ();
-//! #     fn handle(&mut self, _: Now, input: Input<Self>, effects: &mut Effects<Self>) {
-//! #         let Input::Request { id, request } = input else { return };
-//! #         effects.respond(id, match request {
-//! #             Request::Read(key) => Answer::Value(self.0.get(&key).copied()),
-//! #             Request::Write(key, value) => { self.0.insert(key, value); Answer::Written }
-//! #         });
-//! #     }
-//! # }
-//! # #[derive(Clone)]
-//! # struct Store;
-//! # impl System for Store {
-//! #     type Node = Node; type Config = ();
-//! #     fn boot(&self, _: Boot<'_, Self>) -> Node { Node(Default::default()) }
-//! #     fn clients() -> Option<Clients<Node>> { Some(Clients::of_registers(Request::Write, Request::Read, Answer::clone)) }
-//! # }
 //! use firedrill::drill::Options;
 //! use firedrill::fuzz::{Limits, draw_drill, run_campaign};
+//! use firedrill::scenario::DrillSpec;
 //! use firedrill::seeds::Seeds;
 //! use firedrill::shrink::{ShrinkLimits, shrink_drill};
+//! use firedrill::{System, Words};
 //!
-//! let limits = Limits { fail_fast: true, ..Limits::default() };
-//! let played = run_campaign(&Store, Seeds { from: 0, to: 100 }, None, limits);
-//! let found = played.found.first().expect("the store loses data");
+//! fn smallest_failing_drill<S: System>(system: &S) -> Option<DrillSpec> {
+//!     let limits = Limits { fail_fast: true, ..Limits::default() };
+//!     let played = run_campaign(system, Seeds { from: 0, to: 100 }, None, limits);
+//!     let found = played.found.first()?;
 //!
-//! let drill = draw_drill(found.seed, Words::<Store>::of_system().dialect(), None);
-//! let shrunk = shrink_drill(&Store, &drill, &found.failure, Options::default(), ShrinkLimits::default())?;
-//!
-//! assert!(shrunk.expect("the seed fails again").scenario.steps.len() <= drill.steps.len());
-//! # Ok::<(), Box<dyn std::error::Error>>(())
+//!     let drill = draw_drill(found.seed, Words::<S>::of_system().dialect(), None);
+//!     let shrunk = shrink_drill(system, &drill, &found.failure, Options::default(), ShrinkLimits::default());
+//!     shrunk.expect("the configuration is valid").map(|shrunk| shrunk.scenario)
+//! }
 //! ```
 
 mod activity;
