@@ -31,7 +31,7 @@ impl Stack {
         });
 
         let stack = Self::new("");
-        fs::hard_link(&*PROGRAM, stack.0.join("machine")).unwrap();
+        fs::copy(&*PROGRAM, stack.0.join("machine")).unwrap();
         stack
     }
 
