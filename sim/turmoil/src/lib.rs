@@ -14,7 +14,7 @@
 //! # Recommended: a shorter build, and faster drills.
 //! [profile.dev.package]
 //! firedrill = { debug = false, incremental = false }
-//! firedrill-turmoil = { debug = false, incremental = false, opt-level = 1 }
+//! firedrill-turmoil = { debug = false, incremental = false, opt-level = 1, codegen-units = 1 }
 //! tokio.opt-level = 1
 //! turmoil.opt-level = 1
 //! ```
