@@ -23,11 +23,8 @@ impl Planned {
     /// The step, in a drill of `limit_ms`: a fault that would outlast the drill lasts until the drill ends it.
     fn step(self, limit_ms: u64) -> Step {
         let verb = self.action.verb;
-        assert!(
-            self.lasts_ms.is_none() || (verb.lasts() || verb.name == "kill"),
-            "no file can give `{}` a `for`",
-            verb.name
-        );
+        let takes_for = verb.lasts() || verb.name == "kill";
+        assert!(self.lasts_ms.is_none() || takes_for, "no file can give `{}` a `for`", verb.name);
 
         let lasts_ms = self.lasts_ms.filter(|lasts| self.at_ms + lasts < limit_ms);
         Step {
