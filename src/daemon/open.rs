@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use firedrill_core::config::{Config, Options};
+use firedrill_core::config::{Config, Fencing, Options};
 use firedrill_core::netting::takeover::Probing;
 use firedrill_runtime::node::backend::random_seed;
 use firedrill_runtime::{Node, StartError, SystemClock, TokioNet};
@@ -52,6 +52,13 @@ pub(crate) async fn start(config: &Config, options: &Options, probing: Probing) 
     // An invalid URL fails below, with the same words.
     for note in settings::notes(config).into_iter().chain(database_url::check(config).unwrap_or_default()) {
         warn!("{note}");
+    }
+    if config.issuance.as_ref().is_some_and(|issuance| issuance.failover && issuance.fencing == Fencing::None)
+    {
+        warn!(
+            "[issuance] has failover without fencing, so a network partition gives two issuers, one on each side: if that must \
+             never happen, set fencing = \"majority\" with three or more eligible nodes, or failover = false"
+        );
     }
 
     let mut stores = store::open(config, options).await.map_err(StartError::Store)?;

@@ -156,3 +156,18 @@ fn the_file_and_the_environment_work_together() {
     let details = &health["components"]["cluster:membership"]["details"];
     assert_eq!((&details["node_id"], &details["cluster"]), (&"from-file".into(), &"from-environment".into()));
 }
+
+#[test]
+fn failover_without_fencing_warns_of_two_issuers() {
+    let fenced = [("FENCING", "majority"), ("ELIGIBLE", "a,b,c")];
+    for (settings, warns) in [(&[][..], true), (&[("FAILOVER", "false")], false), (&fenced, false)] {
+        let mut command = firedrilld("two-issuers");
+        command.envs(cluster_env("a", &[])).env("FIREDRILL_STORE__URL", "sqlite:rows.db");
+        for (key, value) in [("ENABLED", "true"), ("ISSUER", "a")].iter().chain(settings) {
+            command.env(format!("FIREDRILL_ISSUANCE__{key}"), value);
+        }
+
+        let log = Daemon::spawn(command).log();
+        assert_eq!(log.contains("partition gives two issuers"), warns, "{settings:?}: {log}");
+    }
+}
