@@ -182,6 +182,10 @@ pub(crate) enum Rejection {
     Page,
     #[error("the body cannot be read: {}", .0.body_text())]
     Body(BytesRejection),
+    #[error("the body cannot be read: it is too long")]
+    LongBody,
+    #[error("the body cannot be read: {0}")]
+    BrokenBody(hyper::Error),
     #[error("the body did not arrive in time")]
     SlowBody,
 }
@@ -216,6 +220,8 @@ impl Rejection {
                 "nothing was done; call from a service or a command line, without an Origin header",
             ),
             Self::Body(why) => (why.status(), "OP.MALFORMED", BODY_HINT),
+            Self::LongBody => (StatusCode::PAYLOAD_TOO_LARGE, "OP.MALFORMED", BODY_HINT),
+            Self::BrokenBody(_) => (StatusCode::BAD_REQUEST, "OP.MALFORMED", BODY_HINT),
             Self::SlowBody => (
                 StatusCode::REQUEST_TIMEOUT,
                 "OP.MALFORMED",

@@ -6,7 +6,7 @@
 //! strangers in the same way. A connection in its TLS handshake is one that has not sent a complete request.
 //!
 //! Requests that are being answered keep their connections, so they have a lower limit. Beyond it they are refused at once: a
-//! caller that waited in the listen queue would keep health checks waiting behind it.
+//! caller that waited in the listen queue would keep health checks waiting behind it. So are large ones for which there is no [`Memory`].
 //!
 //! Invariants: file descriptors remain for the gossip and the stores, and connections for health checks, however many clients
 //! there are.
@@ -19,26 +19,27 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use axum::Router;
-use axum::body::{Body, Bytes};
-use axum::extract::{DefaultBodyLimit, FromRequest as _, Request};
+use axum::body::{Body, Bytes, to_bytes};
+use axum::extract::Request;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse as _, Response};
+use axum::{BoxError, Router};
 use firedrill_core::limits::{INBOUND_MAX, MEMBERS_MAX};
 use firedrill_runtime::NodeHandle;
-use hyper::body::Incoming;
+use hyper::body::{Body as _, Incoming};
 use hyper::server::conn::http1;
 use hyper::service::{Service as _, service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
-use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, watch};
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, oneshot, watch};
 use tracing::warn;
 
 use crate::access::{Access, Rejection};
-use crate::forward::{Budget, Misrouted, probe};
-use crate::netting::{BODY_BYTES_MAX, Refusal};
+use crate::forward::{Budget, Misrouted, RECIPIENT, probe};
+use crate::memory::{Charge, Memory, Purpose, Received, SMALL_BYTES_MAX};
+use crate::netting::Refusal;
 use crate::tls::Tls;
 
 /// Most connections, if the system allows that many files.
@@ -47,8 +48,6 @@ const CONNECTIONS_MAX: u64 = 1_280;
 const SPARE_PARTS: usize = 5;
 /// Most connections without a complete request. Anybody can open those, and each may buffer a head.
 const WAITING_MAX: usize = 256;
-/// A request counts once for each such part of its body, which bounds the memory of those that are being answered.
-const BODY_BYTES_PER_PERMIT: usize = BODY_BYTES_MAX / 4;
 /// The length of the listen queue. If a burst of callers overflows it, a health check has to repeat its SYN a second later.
 const BACKLOG: u32 = 4_096;
 /// How long a new connection is safe from newer ones, so that a burst does not close it before its request is read.
@@ -76,7 +75,7 @@ pub(crate) struct Server {
     pub(crate) access: Access,
     pub(crate) router: Router,
     pub(crate) misrouted: Misrouted,
-    /// How long a connection may take from one response to the headers of the next request.
+    /// How long a connection may take from one response to the headers of the next request, or to read a large response.
     pub(crate) idle_timeout: Duration,
     pub(crate) node: NodeHandle,
     /// The handlers find this in the extensions of each request.
@@ -191,7 +190,7 @@ impl Server {
         let _ = connection.await;
     }
 
-    async fn answer(&self, request: Request<Incoming>, place: &Place) -> Result<Response, MadeRoom> {
+    async fn answer(&self, request: Request<Incoming>, place: &Place) -> Result<Response, BoxError> {
         let (head, body) = request.into_parts();
 
         // A probe has its own authentication, and is answered from memory however busy the node is.
@@ -202,37 +201,85 @@ impl Server {
         if let Err(rejection) = self.access.check(&head) {
             return Ok(rejection.into_response());
         }
-        let body = match whole(body).await {
-            Ok(body) => body,
+
+        let is_forwarded = head.headers.contains_key(RECIPIENT);
+        let purpose = if is_forwarded { Purpose::ForwardedRequest } else { Purpose::Request };
+        let received = tokio::time::timeout(BODY_TIMEOUT, place.room.memory.receive(body, purpose)).await;
+        let Received { bytes, charge } = match received.unwrap_or(Err(Rejection::SlowBody)) {
+            Ok(Some(received)) => received,
+            Ok(None) => return Ok(busy()),
             Err(rejection) => return Ok(rejection.into_response()),
         };
         let _answering = place.answer()?;
 
-        let Ok(_permits) = place.room.requests.try_acquire_many(permits_for(head.uri.path(), &body)) else {
+        // Health and metrics are answered from memory, so they cannot pile up.
+        let is_exempt = head.uri.path().starts_with("/health") || head.uri.path() == "/metrics";
+        let permits = u32::from(!is_exempt);
+        let Ok(permit) = Arc::clone(&place.room.requests).try_acquire_many_owned(permits) else {
             return Ok(busy());
         };
 
-        let mut request = Request::from_parts(head, Body::from(body));
+        let is_read = head.method.is_safe();
+        let mut request = Request::from_parts(head, Body::from(bytes));
         request.extensions_mut().insert(place.room.forwards);
         if let Some(tls) = &self.tls {
             request.extensions_mut().insert(Arc::clone(tls));
         }
 
-        let answer: Result<Response, Infallible> =
-            TowerToHyperService::new(self.router.clone()).call(request).await;
-        Ok(answer.unwrap_or_else(|never| match never {}))
+        let routed = TowerToHyperService::new(self.router.clone()).call(request);
+        let work = async move {
+            let _held = (permit, charge);
+            let answer: Result<Response, Infallible> = routed.await;
+            answer.unwrap_or_else(|never| match never {})
+        };
+
+        // hyper drops this future if the caller hangs up. The node still completes a change, which has to count until then.
+        let response = if is_read { work.await } else { tokio::spawn(work).await? };
+        Ok(self.count_until_sent(response, place, is_read && !is_exempt).await)
+    }
+
+    /// Charges a large response to the memory budget, and closes the connection if its caller does not read it in time.
+    async fn count_until_sent(&self, response: Response, place: &Place, may_refuse: bool) -> Response {
+        let length = usize::try_from(response.body().size_hint().lower()).unwrap_or(usize::MAX);
+        if length <= SMALL_BYTES_MAX {
+            return response;
+        }
+
+        let memory = &place.room.memory;
+        let charge = if may_refuse {
+            memory.try_charge(length, Purpose::ReadResponse)
+        } else {
+            Some(memory.charge(length))
+        };
+        let Some(charge) = charge else { return busy() };
+
+        let (sent, until_sent) = oneshot::channel();
+        let expiry = tokio::time::timeout(self.idle_timeout, until_sent);
+        let eviction = Arc::clone(&place.eviction);
+        tokio::spawn(async move {
+            if expiry.await.is_err() {
+                eviction.signal.notify_one();
+            }
+        });
+
+        let (head, body) = response.into_parts();
+        let bytes = to_bytes(body, length).await.expect("every route answers with a complete body");
+        let unsent = Unsent { bytes, _charge: charge, _sent: sent };
+        Response::from_parts(head, Body::from(Bytes::from_owner(unsent)))
     }
 }
 
-/// How much of the limit on requests one of them takes.
-fn permits_for(path: &str, body: &Bytes) -> u32 {
-    // These are answered from memory, so they cannot pile up.
-    if path.starts_with("/health") || path == "/metrics" {
-        return 0;
-    }
+/// The body of a large response. hyper drops it when it has written the last byte.
+struct Unsent {
+    bytes: Bytes,
+    _charge: Charge,
+    _sent: oneshot::Sender<Infallible>,
+}
 
-    let parts = body.len().div_ceil(BODY_BYTES_PER_PERMIT).max(1);
-    u32::try_from(parts).expect("a body has at most BODY_BYTES_MAX bytes")
+impl AsRef<[u8]> for Unsent {
+    fn as_ref(&self) -> &[u8] {
+        &self.bytes
+    }
 }
 
 /// Refuses a request beyond the limit, and frees its connection.
@@ -251,14 +298,6 @@ pub(crate) fn listen(addr: SocketAddr) -> io::Result<TcpListener> {
     socket.set_reuseaddr(cfg!(unix))?;
     socket.bind(addr)?;
     socket.listen(BACKLOG)
-}
-
-/// Reads a body to its end.
-async fn whole(body: Incoming) -> Result<Bytes, Rejection> {
-    let mut request = Request::new(Body::new(body));
-    DefaultBodyLimit::max(BODY_BYTES_MAX).apply(&mut request);
-    let read = tokio::time::timeout(BODY_TIMEOUT, Bytes::from_request(request, &())).await;
-    read.map_err(|_| Rejection::SlowBody)?.map_err(Rejection::Body)
 }
 
 async fn until_set(flag: &mut watch::Receiver<bool>) {
@@ -287,7 +326,8 @@ struct Room {
     /// Notified when a connection stops waiting or ends.
     freed: Notify,
     /// Permits for the requests that are being answered.
-    requests: Semaphore,
+    requests: Arc<Semaphore>,
+    memory: Memory,
     forwards: Budget,
 }
 
@@ -309,7 +349,8 @@ impl Room {
             places: Arc::new(Semaphore::new(places)),
             waiting: Mutex::default(),
             freed: Notify::new(),
-            requests: Semaphore::new(requests),
+            requests: Arc::new(Semaphore::new(requests)),
+            memory: Memory::default(),
             forwards: Budget::of_server(requests),
         }
     }

@@ -36,7 +36,7 @@ use crate::netting::Refusal;
 use crate::tls::Tls;
 
 /// Marks a forwarded request, and names the cluster and the node that it is meant for.
-const RECIPIENT: &str = "firedrill-forwarded-to";
+pub(crate) const RECIPIENT: &str = "firedrill-forwarded-to";
 /// Headers that describe one hop. A browser's `Origin` has been checked here, and would not match the owner's address.
 const OF_ONE_HOP: [&str; 10] = [
     "connection",

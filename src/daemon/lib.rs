@@ -67,6 +67,7 @@ mod endpoint;
 pub mod files;
 mod forward;
 mod issuance;
+mod memory;
 mod netting;
 mod open;
 mod openapi;

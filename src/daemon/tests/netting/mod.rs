@@ -7,6 +7,7 @@ mod deploy;
 pub(crate) mod document;
 mod embedded;
 mod forwarding;
+mod memory;
 mod moving;
 mod one;
 mod overload;
