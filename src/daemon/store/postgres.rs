@@ -1,5 +1,7 @@
 //! Opens the ledger's tables in a PostgreSQL, and brings them up to date.
 
+mod commits;
+mod confirm;
 mod connect;
 mod locate;
 mod offline;
@@ -11,6 +13,7 @@ use firedrill_runtime::StoreError;
 use sqlx::Connection as _;
 use sqlx::postgres::PgConnection;
 
+pub(super) use self::confirm::confirmed;
 use self::connect::{Options, PATIENCE, Server, Session, options};
 pub(super) use self::connect::{code, has_code};
 use self::locate::Purpose;
@@ -38,7 +41,7 @@ pub(super) async fn open(
     let mut transaction = first.connection.begin().await.map_err(|why| server.problem(&why))?;
     upgrade::take_turn(&mut transaction).await.map_err(|why| server.problem(&why))?;
     let seals = ledger_tables(&server, &mut transaction, seals).await?;
-    transaction.commit().await.map_err(|why| server.problem(&why))?;
+    confirmed(transaction.commit()).await.map_err(|why| server.problem(&why))?;
     Ok((Pool::new(options, first, max_connections), seals))
 }
 

@@ -108,6 +108,9 @@ pub(super) trait Sql: Send {
     /// nobody does.
     fn lock(&mut self, tables: &str) -> impl Future<Output = Result<(), sqlx::Error>> + Send;
 
+    /// Commits the transaction. After a failure, nobody knows whether it is durable.
+    fn commit(&mut self) -> impl Future<Output = Result<(), sqlx::Error>> + Send;
+
     /// Executes a statement.
     fn execute(
         &mut self,

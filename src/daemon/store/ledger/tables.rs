@@ -45,6 +45,11 @@ pub(super) trait Job: Sync {
         false
     }
 
+    /// Whether the output of a read tells what became of a payment. A caller may act on that, so it has to survive a failover.
+    fn shows_outcome(_output: &Self::Output) -> bool {
+        false
+    }
+
     fn priority(&self) -> Priority {
         Priority::Caller
     }
@@ -92,6 +97,17 @@ impl Job for Handle<'_> {
 
     fn is_counted(&self) -> bool {
         !self.only_reads() && !matches!(self.request, Request::ListUnsettled { .. } | Request::Credit { .. })
+    }
+
+    fn shows_outcome(output: &Self::Output) -> bool {
+        match output {
+            Some((Answer::Verdicts(verdicts), _)) => !verdicts.is_empty(),
+            Some((Answer::Settled(sessions), _)) => !sessions.is_empty(),
+            Some((Answer::Journal(journal), _)) => {
+                journal.entries.iter().any(|entry| entry.outcome.is_some())
+            }
+            _ => false,
+        }
     }
 
     async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, now: WallTime) -> Done<Self::Output> {
@@ -174,6 +190,10 @@ impl Job for FindTransfer<'_> {
 
     fn only_reads(&self) -> bool {
         true
+    }
+
+    fn shows_outcome(transfer: &Self::Output) -> bool {
+        transfer.is_some()
     }
 
     async fn on_tables<S: Sql>(&self, db: &mut Db<'_, S>, _now: WallTime) -> Done<Self::Output> {

@@ -174,11 +174,19 @@ impl Ledger {
             deadline.transaction_began();
             let mut is_counting = false;
             let work = async {
+                if !job.only_reads() {
+                    transaction.prepare_to_write().await?;
+                }
+
                 let mut db = Db { sql: transaction.sql(), seals: &self.seals };
                 let answer = tables::carry_out(&mut db, &self.witness, job).await?;
 
                 is_counting = job.is_counted();
                 let counted = if is_counting { writes::count(&self.position, db.sql).await? } else { None };
+
+                if job.only_reads() && J::shows_outcome(&answer) {
+                    transaction.replicate_reads().await?;
+                }
                 Done::Ok((answer, counted))
             };
 

@@ -23,7 +23,7 @@ use tracing::info;
 pub(super) use self::owner::record_owner;
 use super::adopt::id_of;
 use super::columns::{Columns, Done, Failure};
-use super::postgres::Target;
+use super::postgres::{Target, confirmed};
 use super::seals::Seals;
 use super::sql::Sql;
 use super::sqlite::{File, Moved};
@@ -183,7 +183,7 @@ async fn move_file(file: &mut File, earlier: Option<Moved>, url: &str, config: &
     if copier.earlier.is_none() {
         moved.write(copier.source).await?;
     }
-    transaction.commit().await?;
+    confirmed(transaction.commit()).await?;
     moved.is_finished = true;
     moved.write(copier.source).await?;
 

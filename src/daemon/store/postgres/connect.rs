@@ -17,6 +17,7 @@ use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 
+use super::confirm::confirmed;
 use crate::database_url;
 use crate::store::instance::{Instance, fingerprint};
 use crate::store::of_another_version;
@@ -52,7 +53,7 @@ pub(in crate::store) mod code {
     pub(super) const NO_DATABASE: &str = "3D000";
     /// Also if the user may not use the one that exists.
     pub(super) const NO_SCHEMA: &str = "3F000";
-    pub(super) const NO_PRIVILEGE: &str = "42501";
+    pub(in crate::store) const NO_PRIVILEGE: &str = "42501";
     pub(super) const STATEMENT_EXISTS: &str = "42P05";
     pub(super) const TABLE_EXISTS: &str = "42P07";
     pub(in crate::store) const TOO_MANY: &str = "53300";
@@ -64,7 +65,8 @@ const SETTINGS: [Setting; 11] = [
     ("application_name", NAME),
     // As when it connected: a session that was reset may have the database's.
     ("client_encoding", "UTF8"),
-    ("synchronous_commit", "on"),
+    // A warning is the only sign that a commit has not reached the standbys.
+    ("client_min_messages", "notice"),
     ("default_transaction_isolation", "read committed"),
     ("idle_in_transaction_session_timeout", REST_MS_MAX),
     ("lock_timeout", LOCK_MS_MAX),
@@ -84,6 +86,12 @@ const SETTINGS: [Setting; 11] = [
 /// keepalives, and the first one that is due after it ends an idle session. PostgreSQL 11 does not have the setting.
 const SET_USER_TIMEOUT: &str = "SELECT set_config('tcp_user_timeout', '10000', false) \
                                 WHERE current_setting('tcp_user_timeout', true) IS NOT NULL;";
+
+/// Makes commits wait at least for the disks of the primary and its synchronous standbys. Only `remote_apply` waits for more.
+/// Each transaction repeats this, because a session's own value would hide a change of the server's.
+const SET_SYNCHRONOUS_COMMIT: &str = "RESET synchronous_commit; SELECT set_config('synchronous_commit', \
+                                      CASE current_setting('synchronous_commit') WHEN 'remote_apply' THEN 'remote_apply' ELSE 'on' END, false);";
+const HAS_STANDBYS: &str = "current_setting('synchronous_standby_names') <> ''";
 
 /// Gives a session a mark that no other has had, and reads it.
 const SET_MARK: &str =
@@ -164,7 +172,7 @@ pub(super) fn options(url: &str) -> Result<Options, StoreError> {
     // PgBouncer refuses `extra_float_digits`, and no column holds a float.
     let sqlx = database_url::parse(url)?.application_name(NAME).extra_float_digits(None);
     let is_ambiguous = database_url::is_ambiguous(url);
-    let set = SET_USER_TIMEOUT.to_owned();
+    let set = format!("{SET_USER_TIMEOUT}{SET_SYNCHRONOUS_COMMIT}");
     Ok(Options { sqlx, set, is_ambiguous, sessions: Arc::new(Mutex::new(Sessions::Unknown)) }
         .options(SETTINGS))
 }
@@ -181,19 +189,15 @@ pub(super) struct Session {
     pub(super) database: String,
     /// The value of [`TABLES`] when its latest transaction began.
     tables: i64,
+    /// The id of its process on the server when its latest transaction began.
+    pub(super) process: i64,
+    /// Whether commits waited for synchronous standbys when its latest transaction began.
+    pub(super) has_standbys: bool,
 }
 
 impl Session {
     /// Connects once.
     pub(super) async fn connect(options: &Options) -> Result<Self, sqlx::Error> {
-        let session = Self::connect_another(options).await?;
-        // Whoever connects again has lost this one.
-        options.doubt_sessions().await;
-        Ok(session)
-    }
-
-    /// Connects once, beside connections that still work.
-    pub(super) async fn connect_another(options: &Options) -> Result<Self, sqlx::Error> {
         Self::prepare(PgConnection::connect_with(&options.sqlx).await?, options).await
     }
 
@@ -211,18 +215,23 @@ impl Session {
         }
         let mark = last_text(&mut connection, format!("{}{SET_MARK}", options.set)).await?;
         let database = last_text(&mut connection, DATABASE.to_owned()).await?.unwrap_or_default();
-        Ok(Self { connection, mark, database, tables: 0 })
+        Ok(Self { connection, mark, database, tables: 0, process: 0, has_standbys: false })
     }
 
     /// Begins a transaction with this statement, unless that is in another session than its own. After a failure it must not be used.
     pub(super) async fn begin(&mut self, begin: &str) -> Result<(), sqlx::Error> {
-        let rows = self.connection.fetch_all(AssertSqlSafe(format!("{begin}; {MARK}, {TABLES}"))).await?;
+        let statements = format!(
+            "{begin}; {SET_SYNCHRONOUS_COMMIT} {MARK}, {TABLES}, pg_backend_pid()::BIGINT, {HAS_STANDBYS}"
+        );
+        let rows = self.connection.fetch_all(AssertSqlSafe(statements)).await?;
         let row = rows.last().ok_or(sqlx::Error::RowNotFound)?;
         if row.try_get::<Option<String>, _>(0)? != self.mark {
             return Err(Pooler::Shares.into());
         }
 
         self.tables = row.try_get(1)?;
+        self.process = row.try_get(2)?;
+        self.has_standbys = row.try_get(3)?;
         Ok(())
     }
 
@@ -236,7 +245,7 @@ impl Session {
         // An error skips the COMMIT, so the check takes no round trip of its own.
         let statements = format!("SELECT 1 / ({TABLES} = {})::INT; COMMIT", self.tables);
 
-        match self.connection.execute(AssertSqlSafe(statements)).await {
+        match confirmed(self.connection.execute(AssertSqlSafe(statements))).await {
             Err(sqlx::Error::Database(why)) if why.code().as_deref() == Some(code::DIVISION_BY_ZERO) => {
                 Err(sqlx::Error::Protocol("the tables were restored during the transaction".to_owned()))
             }

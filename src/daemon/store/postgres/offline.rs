@@ -7,7 +7,9 @@ use firedrill_runtime::StoreError;
 use sqlx::Connection as _;
 use sqlx::postgres::PgConnection;
 
-use super::{Options, Purpose, Server, Session, connect_to_ledger, failed, ledger_tables, schema, upgrade};
+use super::{
+    Options, Purpose, Server, Session, confirmed, connect_to_ledger, failed, ledger_tables, schema, upgrade,
+};
 use crate::store::adopt::adopt;
 use crate::store::columns::{Columns, Done, Failure};
 use crate::store::ledger::{self, Copy, Repaired, Unverified};
@@ -33,7 +35,7 @@ pub(in crate::store) async fn seal(url: &str, seals: &Seals, nets: bool) -> Resu
         ledger_tables(&server, &mut transaction, seals).await?;
     }
     seal_rows(&mut transaction, seals).await.map_err(failed)?;
-    transaction.commit().await.map_err(|why| server.problem(&why))?;
+    confirmed(transaction.commit()).await.map_err(|why| server.problem(&why))?;
     // The next command must not take this connection for a node.
     let _closed = connection.close().await;
     Ok(has_ledger)
@@ -53,7 +55,7 @@ pub(in crate::store) async fn repair(
     let seals = ledger_tables(&server, &mut transaction, seals).await?;
     let mut db = Db { sql: &mut *transaction, seals: &seals };
     let repaired = ledger::repair(&mut db, &Copy::default(), unverified).await.map_err(failed)?;
-    transaction.commit().await.map_err(|why| server.problem(&why))?;
+    confirmed(transaction.commit()).await.map_err(|why| server.problem(&why))?;
     let _closed = connection.close().await;
     Ok(repaired)
 }

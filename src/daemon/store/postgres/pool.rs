@@ -3,6 +3,7 @@
 //! sqlx's pool cannot keep anything beside a connection, and a [`Session`] has to remember which session is its own.
 //!
 //! Invariant: an idle connection is in no transaction. One whose [`Transaction`] is dropped is closed, which rolls it back.
+//! Open connections and abandoned [`Commits`] together never exceed the size of the pool.
 //!
 //! Spec: docs/cluster/netting.md, Connections.
 
@@ -13,9 +14,10 @@ use std::time::Duration;
 use firedrill_runtime::node::backend::Gate;
 use sqlx::postgres::PgConnection;
 use sqlx::{Connection as _, Executor as _};
-use tokio::sync::{Notify, Semaphore, SemaphorePermit};
+use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 use tokio::time::{Instant, timeout, timeout_at};
 
+use super::commits::Commits;
 use super::connect::{Options, PATIENCE, Session, code, has_code};
 use crate::store::columns::{Done, Failure};
 use crate::store::instance::Instance;
@@ -26,6 +28,9 @@ const AGE_MAX: Duration = Duration::from_secs(30 * 60);
 const IDLE_MAX: Duration = Duration::from_secs(10);
 /// The pause after the server has refused a connection. Transactions share the open ones meanwhile.
 const CONNECT_PAUSE: Duration = Duration::from_millis(250);
+
+/// The smallest write that makes a commit wait for the standbys: a shared lock on a row that never changes.
+const TOKEN_WRITE: &str = "SELECT FROM _sqlx_migrations WHERE version = 1 FOR KEY SHARE";
 
 /// Whom a transaction is for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -44,12 +49,13 @@ struct Shared {
     options: Options,
     size: u16,
     /// One permit for each connection.
-    places: Semaphore,
+    places: Arc<Semaphore>,
     /// One permit fewer. Callers queue here first, which leaves a place for health checks.
     callers: Semaphore,
     /// Callers hold this while they wait for a freed connection, so that they get one in turn.
     turn: tokio::sync::Mutex<()>,
     freed: Notify,
+    commits: Commits,
     state: Mutex<State>,
 }
 
@@ -97,7 +103,8 @@ impl State {
 pub(in crate::store) struct Place<'a> {
     pool: &'a Pool,
     priority: Priority,
-    _permits: (Option<SemaphorePermit<'a>>, SemaphorePermit<'a>),
+    _caller: Option<SemaphorePermit<'a>>,
+    permit: OwnedSemaphorePermit,
 }
 
 impl Pool {
@@ -115,10 +122,11 @@ impl Pool {
         Self(Arc::new(Shared {
             options,
             size,
-            places: Semaphore::new(size.into()),
+            places: Arc::new(Semaphore::new(size.into())),
             callers: Semaphore::new((size - 1).into()),
             turn: tokio::sync::Mutex::default(),
             freed: Notify::new(),
+            commits: Commits::new(size),
             state: Mutex::new(state),
         }))
     }
@@ -144,8 +152,9 @@ impl Pool {
                 Priority::Caller => self.0.callers.acquire().await.ok(),
                 Priority::HealthCheck => None,
             };
-            let place = self.0.places.acquire().await.map_err(|_| sqlx::Error::PoolClosed)?;
-            Ok(Place { pool: self, priority, _permits: (caller, place) })
+            let permit =
+                Arc::clone(&self.0.places).acquire_owned().await.map_err(|_| sqlx::Error::PoolClosed)?;
+            Ok(Place { pool: self, priority, _caller: caller, permit })
         };
         timeout(PATIENCE, queued).await.map_err(|_| sqlx::Error::PoolTimedOut)?
     }
@@ -162,7 +171,7 @@ impl Pool {
             }
 
             let generation = self.state().generation;
-            match Session::connect_another(&self.0.options).await {
+            match Session::connect(&self.0.options).await {
                 Ok(mut session) => {
                     self.state().database.clone_from(&session.database);
                     session.begin(begin).await?;
@@ -209,6 +218,7 @@ impl Pool {
 
     /// Waits for the transactions that have begun, refuses others, and closes every connection.
     pub(in crate::store) async fn close(&self) {
+        self.0.commits.forget_abandoned();
         let _all = self.0.places.acquire_many(self.0.size.into()).await;
         self.0.places.close();
 
@@ -235,7 +245,7 @@ impl<'a> Place<'a> {
     pub(in crate::store) async fn begin(self, begin: &str) -> Result<Transaction<'a>, sqlx::Error> {
         let begun = timeout(PATIENCE, self.pool.session_in(begin, self.priority)).await;
         let pooled = begun.map_err(|_| sqlx::Error::PoolTimedOut)??;
-        Ok(Transaction { pooled, place: self })
+        Ok(Transaction { pooled, place: self, is_write: false })
     }
 
     /// Begins a transaction on the instance that the node has verified.
@@ -265,6 +275,8 @@ impl<'a> Place<'a> {
 pub(in crate::store) struct Transaction<'a> {
     pooled: Pooled,
     place: Place<'a>,
+    /// Whether its commit may wait for a standby.
+    is_write: bool,
 }
 
 impl Transaction<'_> {
@@ -276,9 +288,40 @@ impl Transaction<'_> {
         self.pooled.session.instance()
     }
 
-    pub(in crate::store) async fn commit(mut self) -> Result<(), sqlx::Error> {
-        self.pooled.session.commit().await?;
-        self.place.pool.give_back(self.pooled);
+    /// Call this before the first write. It fails while the synchronous standby is known to be away.
+    pub(in crate::store) async fn prepare_to_write(&mut self) -> Done<()> {
+        self.is_write = true;
+        self.place.pool.0.commits.admit_write(&mut self.pooled.session.connection).await
+    }
+
+    /// Makes the commit wait until the synchronous standbys have everything that this transaction has read.
+    ///
+    /// The primary shows a transaction that no standby has if its wait was cancelled, or cut short by a restart. A standby that
+    /// confirms a later commit has that transaction, too.
+    pub(in crate::store) async fn replicate_reads(&mut self) -> Done<()> {
+        if self.pooled.session.has_standbys {
+            self.prepare_to_write().await?;
+            self.sql().execute(TOKEN_WRITE).await?;
+        }
+        Ok(())
+    }
+
+    pub(in crate::store) async fn commit(self) -> Result<(), sqlx::Error> {
+        let Self { mut pooled, place, is_write } = self;
+        let pool = place.pool;
+        let pending = if is_write {
+            Some(pool.0.commits.start(pooled.session.process, place.permit).await?)
+        } else {
+            None
+        };
+
+        pooled.session.commit().await?;
+
+        // The connection comes first, or the next holder of the place would open another one.
+        pool.give_back(pooled);
+        if let Some(pending) = pending {
+            pending.succeeded();
+        }
         Ok(())
     }
 

@@ -15,7 +15,7 @@ use sqlx::Connection as _;
 use sqlx::postgres::PgConnection;
 
 use super::connect::{Options, Session};
-use super::{PATIENCE, Server, options};
+use super::{PATIENCE, Server, confirmed, options};
 use crate::store::adopt::adopt;
 use crate::store::columns::{Done, Failure};
 use crate::store::migrator;
@@ -35,6 +35,13 @@ const PAUSE: Duration = Duration::from_millis(500);
 const NAME_BYTES_MAX: usize = 63;
 /// Classes of PostgreSQL's codes that say nothing about a transaction: the connection, or the server, ended.
 const ENDED: [&str; 2] = ["08", "57"];
+
+/// Whether the session that has the lock of the current schema waits for a standby.
+const IS_HOLDER_WAITING: &str = "SELECT 1::BIGINT FROM pg_locks JOIN pg_stat_activity USING (pid) \
+                                 WHERE locktype = 'advisory' AND wait_event = 'SyncRep' \
+                                 AND objid::BIGINT = hashtextextended(current_schema(), 0) & 4294967295";
+const WAITS_FOR_STANDBY: &str =
+    "a commit of issuance rows is not confirmed yet: check the synchronous standby in pg_stat_replication";
 
 /// How many processes have opened the schema, and the id of its table of rows, which changes with a restore.
 const OPENED: &str = "SELECT times, CAST(CAST(to_regclass('spine') AS OID) AS BIGINT) FROM opened";
@@ -85,7 +92,7 @@ impl Schema {
         let adopted = async {
             let mut transaction = self.connection().await?.begin().await?;
             let seals = adopt(&mut *transaction, &seals, &[&SPINE]).await?;
-            transaction.commit().await?;
+            confirmed(transaction.commit()).await?;
             Ok(seals)
         };
         let adopted: Done<Seals> = adopted.await;
@@ -101,7 +108,8 @@ impl Schema {
         let statement = "INSERT INTO opened (one, times) VALUES (1, 1) \
                          ON CONFLICT (one) DO UPDATE SET times = opened.times + 1";
         let connection = self.connection().await?;
-        connection.execute(statement.to_owned(), Vec::new()).await?;
+        // This commit also confirms the rows that an earlier process has left.
+        confirmed(connection.execute(statement.to_owned(), Vec::new())).await?;
         self.opened = Some(connection.fetch(OPENED.to_owned(), Vec::new()).await?.concat());
         Ok(())
     }
@@ -152,6 +160,10 @@ impl Schema {
         let lock = "SELECT pg_try_advisory_lock(hashtextextended(current_schema(), 0))::INT::BIGINT";
         let got = connection.fetch(lock.to_owned(), Vec::new()).await?;
         if got.into_iter().flatten().next() != Some(Value::Int(1)) {
+            // Such a session outlasts its connection, so it is probably this node's own.
+            if !connection.fetch(IS_HOLDER_WAITING.to_owned(), Vec::new()).await?.is_empty() {
+                return Err(sqlx::Error::Protocol(WAITS_FOR_STANDBY.to_owned()));
+            }
             return Err(sqlx::Error::Protocol(format!(
                 "another process uses the rows of node {node}: stop that process; if it is another node, give each its own \
                  cluster.node_id"
@@ -279,6 +291,7 @@ impl Database for Schema {
 
     async fn disconnect(&mut self) {
         if let Some(Session { connection, .. }) = self.session.take() {
+            self.options.doubt_sessions().await;
             // A server that does not answer must not keep anybody waiting.
             let _closed = tokio::time::timeout(PATIENCE, connection.close()).await;
         }
@@ -289,9 +302,15 @@ impl Database for Schema {
         code.is_some_and(|code| !ENDED.iter().any(|class| code.starts_with(class)))
     }
 
-    /// What others can see is on the disk, since commits are synced.
+    /// What others can see is on the primary's disk, but a standby may lack it. One that confirms a later commit has it.
     async fn secure(&mut self) -> Result<(), Failure> {
-        Ok(())
+        let written = async {
+            let connection = self.begin().await?;
+            connection.execute("UPDATE opened SET times = times".to_owned(), Vec::new()).await?;
+            connection.commit().await
+        };
+        let written = tokio::time::timeout(Self::PATIENCE, written).await;
+        Ok(written.map_err(|_| sqlx::Error::Protocol(WAITS_FOR_STANDBY.to_owned()))??)
     }
 
     fn told(&self, why: &sqlx::Error) -> String {

@@ -92,7 +92,7 @@ impl Postgres {
         let rows = table::read(&mut Db { sql, seals: &seals }).await?;
         let is_same_calendar = notes::calendar(sql).await? == calendar;
         let ahead = notes::ahead(sql).await?;
-        sql.execute("COMMIT".to_owned(), Vec::new()).await?;
+        sql.commit().await?;
 
         let now = calendar.window(SystemClock::new().now().wall).ok();
         let Some(now) = now.filter(|_| is_same_calendar) else { return Ok(Vec::new()) };

@@ -91,7 +91,7 @@ pub(in crate::store) trait Database: fmt::Debug + Send + Sync + 'static {
     /// Whether a failure means that nothing was written, and nothing will be.
     fn is_refusal(&self, why: &sqlx::Error) -> bool;
 
-    /// Makes sure that what a new connection finds is on the disk.
+    /// Makes sure that what a new connection finds is durable.
     fn secure(&mut self) -> impl Future<Output = Result<(), Failure>> + Send;
 
     /// A failure, with what to do about it.
@@ -240,7 +240,7 @@ impl<D: Database> Rows<D> {
             table::remove_after(&mut Db { sql, seals: &seals }, last).await?;
             // Rows of these streams that are missing here come later still.
             notes::forget_heads(sql, removed.iter().map(|(origin, _)| origin)).await?;
-            Ok(sql.execute("COMMIT".to_owned(), Vec::new()).await?)
+            Ok(sql.commit().await?)
         };
         match delete.await {
             // Read again, or the next connection would bring the rows back.
@@ -267,7 +267,7 @@ impl<D: Database> Rows<D> {
         if batch.is_empty() {
             notes::ask(sql).await?;
         }
-        Ok(sql.execute("COMMIT".to_owned(), Vec::new()).await?)
+        Ok(sql.commit().await?)
     }
 
     /// Whether all of a batch exists. An empty one never does: it asks whether the disk accepts a write.
@@ -298,7 +298,7 @@ impl<D: Database> Rows<D> {
         let found = async {
             self.database.begin_with("BEGIN").await?;
             let holds = self.holds(batch).await?;
-            self.database.connection().await?.execute("COMMIT".to_owned(), Vec::new()).await?;
+            self.database.connection().await?.commit().await?;
             if !holds {
                 return Ok(Written::Refused);
             }

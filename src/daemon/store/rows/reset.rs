@@ -40,7 +40,7 @@ impl<D: Database> Rows<D> {
                 Some(copy) => restore(&mut db, copy).await?,
                 None => [reset_notes(db.sql, calendar).await?, reset_spine(&mut db).await?].concat(),
             };
-            db.execute("COMMIT", Vec::new()).await?;
+            db.sql.commit().await?;
             Ok(done)
         };
         let done: Done<Vec<String>> = done.await;

@@ -70,7 +70,7 @@ impl<D: Database> Rows<D> {
             notes::note_peers(db.sql).await?;
         }
         notes::ask(db.sql).await?;
-        db.execute("COMMIT", Vec::new()).await?;
+        db.sql.commit().await?;
 
         self.is_verified = true;
         if count > 0 {
@@ -87,9 +87,7 @@ impl<D: Database> Rows<D> {
     /// Notices a lost connection without waiting for the next write, and repairs the rows behind the new one.
     async fn verify(&mut self) {
         if self.is_verified {
-            let ping = async {
-                self.database.begin_with("BEGIN").await?.execute("COMMIT".to_owned(), Vec::new()).await
-            };
+            let ping = async { self.database.begin_with("BEGIN").await?.commit().await };
             if let Ok(Ok(())) = timeout(D::PATIENCE, ping).await {
                 return;
             }

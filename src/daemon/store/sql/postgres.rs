@@ -4,6 +4,7 @@ use sqlx::postgres::{PgArguments, PgConnection};
 use sqlx::{Arguments as _, AssertSqlSafe};
 
 use super::{Rows, Sql, Value, arguments, read};
+use crate::store::postgres::confirmed;
 
 impl Sql for PgConnection {
     const IS_SHARED: bool = true;
@@ -39,6 +40,10 @@ impl Sql for PgConnection {
 
     async fn lock(&mut self, tables: &str) -> Result<(), sqlx::Error> {
         self.execute(format!("LOCK TABLE {tables} IN EXCLUSIVE MODE"), Vec::new()).await
+    }
+
+    async fn commit(&mut self) -> Result<(), sqlx::Error> {
+        confirmed(self.execute("COMMIT".to_owned(), Vec::new())).await
     }
 
     async fn insert(&mut self, into: &str, rows: Rows, or: &str) -> Result<(), sqlx::Error> {

@@ -63,6 +63,10 @@ impl Sql for SqliteConnection {
         Ok(())
     }
 
+    async fn commit(&mut self) -> Result<(), sqlx::Error> {
+        self.execute("COMMIT".to_owned(), Vec::new()).await
+    }
+
     async fn insert(&mut self, into: &str, rows: Rows, or: &str) -> Result<(), sqlx::Error> {
         let (rows, parameters) = listed(rows);
         self.execute(format!("{into} {rows} {or}"), parameters).await

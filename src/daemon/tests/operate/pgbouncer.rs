@@ -173,6 +173,29 @@ async fn a_running_node_says_what_to_set_when_the_mode_changes() {
     uses_both_stores(&running, "after");
 }
 
+/// Warns during the commit of a posting, as the server does when the wait for a standby is cancelled.
+const WARN_AT_COMMIT: &str = "
+    CREATE FUNCTION public.warn() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN
+        RAISE WARNING 'Warten auf synchrone Replikation wird storniert';
+        RETURN NULL;
+    END $$;
+    CREATE CONSTRAINT TRIGGER warn AFTER INSERT ON postings INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION public.warn();";
+
+#[tier::needs(pgbouncer, postgres)]
+#[tokio::test]
+async fn a_warning_at_commit_in_any_language_makes_the_outcome_unknown() {
+    const NAME: &str = "pgbouncer_warning";
+    let pooler = PgBouncer::start(NAME, "").await;
+    execute(&pooler.direct, &format!("ALTER DATABASE {NAME} SET client_min_messages = error")).await;
+    let running = Daemon::spawn(node(NAME, &[NETTING], &pooler.url));
+    execute(&pooler.direct, WARN_AT_COMMIT).await;
+
+    let transfer = json!(pay("warned", "external:bank", "wallet:bob", 1));
+    assert_eq!(running.post_json("/netting/transfers", &transfer).status, 503);
+    running.logs("Replikation wird storniert");
+    assert_eq!(running.post_json("/netting/transfers", &transfer).json()["outcome"], "already");
+}
+
 /// Records whose session each posting is written in.
 const OWNERS: &str = "
     CREATE TABLE public.owners (mark TEXT);

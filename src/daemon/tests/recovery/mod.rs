@@ -16,6 +16,7 @@ mod repeat;
 mod restore;
 mod server;
 mod standby;
+mod synchronous;
 mod takeover;
 mod verify;
 
