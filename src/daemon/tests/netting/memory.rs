@@ -8,7 +8,7 @@ use sqlx::{Connection as _, Executor as _, PgConnection};
 
 use super::{command, free, pay, start};
 use crate::failover::patiently;
-use crate::support::{Answer, Daemon, PATIENCE, eventually, postgres, send};
+use crate::support::{Answer, Daemon, PATIENCE, PUSH, eventually, postgres, send};
 
 const MEMORY: &str = "sqlite::memory:";
 
@@ -44,50 +44,68 @@ fn is_busy(answer: &Answer) -> bool {
     answer.status == 503 && answer.json()["code"] == "SERVER.BUSY"
 }
 
+/// A node whose movements wait, and the connection whose lock they wait for.
+async fn stuck_node(name: &str) -> (Daemon, PgConnection) {
+    let url = postgres(name).await;
+    let node = start(name, "a", &[("a", free::<1>()[0])], &url, &[]);
+
+    let mut administrator = PgConnection::connect(&url).await.unwrap();
+    administrator.execute("BEGIN; LOCK TABLE sessions").await.unwrap();
+    (node, administrator)
+}
+
+/// Sends a batch to each of this many scopes, and does not read the responses.
+fn burst(node: &Daemon, scopes: usize, body: &[u8]) -> Vec<TcpStream> {
+    let call = |scope| begin(node, "POST", &format!("/netting/scopes/s{scope}/batch"), body.len(), body);
+    (0..scopes).map(call).collect()
+}
+
 #[cfg(target_os = "linux")]
 #[tier::ci]
 #[tokio::test]
-async fn a_burst_of_full_batches_fits_the_manifest_even_if_the_callers_hang_up() {
+async fn a_burst_of_full_batches_fits_the_manifest() {
     // What `deploy/kubernetes/firedrilld.yaml` requests. Long names take less memory to parse than others, so these need no more.
     const PEAK_KIB_MAX: u64 = 256 * 1024;
 
-    let body = batch("burst", 125);
-    for hangs_up in [false, true] {
-        let url = postgres("memory_burst").await;
-        let node = start("memory-burst", "a", &[("a", free::<1>()[0])], &url, &[]);
-        let mut administrator = PgConnection::connect(&url).await.unwrap();
-        administrator.execute("BEGIN; LOCK TABLE sessions").await.unwrap();
-
-        let mut callers = std::collections::VecDeque::new();
-        // Beyond 256 unfinished requests, the node would close connections.
-        for scope in 0..250 {
-            callers.push_back(begin(
-                &node,
-                "POST",
-                &format!("/netting/scopes/s{scope}/batch"),
-                body.len(),
-                &body,
-            ));
-            // By now the node has passed the oldest request on.
-            if hangs_up && callers.len() > 8 {
-                callers.pop_front();
-            }
-        }
-        assert_eq!(node.get("/health").status, 200);
-        callers.iter_mut().for_each(|caller| drop(status(caller)));
-
-        let process = std::fs::read_to_string(format!("/proc/{}/status", node.pid())).unwrap();
-        let peak = process.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
-        let peak_kib: u64 = peak.trim_end_matches("kB").trim().parse().unwrap();
-        assert!(peak_kib < PEAK_KIB_MAX, "{peak_kib} KiB, hangs up: {hangs_up}");
-
-        administrator.execute("ROLLBACK").await.unwrap();
-        patiently("a batch is accepted", || {
-            let answer =
-                send(node.admin, "POST", "/netting/scopes/after/batch", &[], &batch("after", 2)).unwrap();
-            (answer.status == 200 && answer.json()["results"][1]["seq"].is_u64()).then_some(())
-        });
+    let (node, mut administrator) = stuck_node("memory_burst").await;
+    // Beyond 256 unfinished requests, the node would close connections.
+    let callers = burst(&node, 250, &batch("burst", 125));
+    assert_eq!(node.get("/health").status, 200);
+    for mut caller in callers {
+        let status = status(&mut caller);
+        assert!(status == "200" || status == "503", "{status}");
     }
+
+    let process = std::fs::read_to_string(format!("/proc/{}/status", node.pid())).unwrap();
+    let peak = process.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
+    let peak_kib: u64 = peak.trim_end_matches("kB").trim().parse().unwrap();
+    assert!(peak_kib < PEAK_KIB_MAX, "{peak_kib} KiB");
+
+    administrator.execute("ROLLBACK").await.unwrap();
+    patiently("a batch is accepted", || {
+        let answer =
+            send(node.admin, "POST", "/netting/scopes/after/batch", &[], &batch("after", 2)).unwrap();
+        (answer.status == 200 && answer.json()["results"][1]["seq"].is_u64()).then_some(())
+    });
+}
+
+#[tier::ci]
+#[tokio::test]
+async fn a_batch_counts_after_its_caller_has_hung_up() {
+    let (node, _administrator) = stuck_node("memory_hang_up").await;
+    let mut body = batch("left", 1);
+    body.resize(2 << 20, b' ');
+    let is_full = || is_busy(&send(node.admin, "POST", "/counters/large", &[], &body).unwrap());
+
+    // The batches fail after a few seconds, so a busy machine may need another attempt.
+    patiently("the budget stays used up", || {
+        let callers = burst(&node, 20, &body);
+        std::thread::sleep(10 * PUSH);
+        drop(callers);
+
+        std::thread::sleep(20 * PUSH);
+        is_full().then_some(())
+    });
 }
 
 #[test]
