@@ -32,7 +32,10 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Clones share their connections.
 #[derive(Clone)]
-pub(crate) struct Client(legacy::Client<Connector, Body>);
+pub(crate) struct Client {
+    connector: Connector,
+    pool: legacy::Client<Connector, Body>,
+}
 
 impl Client {
     /// Refuses `https` URLs.
@@ -56,11 +59,21 @@ impl Client {
 
     fn new(connector: Connector) -> Self {
         let mut builder = legacy::Client::builder(TokioExecutor::new());
-        Self(builder.pool_timer(TokioTimer::new()).pool_idle_timeout(IDLE_TIMEOUT).build(connector))
+        let pool =
+            builder.pool_timer(TokioTimer::new()).pool_idle_timeout(IDLE_TIMEOUT).build(connector.clone());
+        Self { connector, pool }
+    }
+
+    /// A client with the same settings, which opens a new connection for each request.
+    pub(super) fn unpooled(&self) -> Self {
+        let connector = self.connector.clone();
+        let pool =
+            legacy::Client::builder(TokioExecutor::new()).pool_max_idle_per_host(0).build(connector.clone());
+        Self { connector, pool }
     }
 
     pub(super) fn request(&self, request: Request) -> ResponseFuture {
-        self.0.request(request)
+        self.pool.request(request)
     }
 }
 

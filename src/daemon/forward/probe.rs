@@ -3,7 +3,9 @@
 //! A probe and its answer are signed with the random number that identifies the peer's process in the ledger. So only that process
 //! counts as reached, and neither depends on a token or a secret that an operator may be rotating.
 //!
-//! Invariant: this reports only successes. The core decides how long a peer may go without one.
+//! Invariants: this reports only successes, and the core decides how long a peer may go without one. Each probe opens a new
+//! connection. An established one outlasts an expired certificate, a new firewall rule or a listener that accepts no more, but
+//! forwarding needs a new one whenever its pool is busy.
 //!
 //! Spec: docs/cluster/netting.md, Unreachable nodes.
 
@@ -117,7 +119,8 @@ async fn probe(node: &NodeHandle, target: ProbeTarget, path: PathToPeer) -> Resu
     let request = Request::get(url).header(HEADER, header_value(signed)).body(Body::empty());
     let request = request.map_err(|why| why.to_string())?;
 
-    let response = match timeout(ANSWER_TIMEOUT, exchange(&path.client, path.address, request)).await {
+    let client = path.client.unpooled();
+    let response = match timeout(ANSWER_TIMEOUT, exchange(&client, path.address, request)).await {
         Ok(Ok(response)) => response,
         Ok(Err(Failure::NotSent(why) | Failure::Unknown(why))) => return Err(why),
         Err(_) => return Err(format!("{} is silent", path.address)),
