@@ -64,5 +64,7 @@ pub mod placement;
 mod replica;
 pub mod rng;
 pub mod rules;
+#[doc(hidden)]
+pub mod service;
 pub mod time;
 pub mod wire;

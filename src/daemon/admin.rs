@@ -16,6 +16,7 @@ use axum::response::{IntoResponse, Response};
 use firedrill_core::id::{CounterName, NodeId};
 use firedrill_core::io::Refusal;
 use firedrill_core::link::Dials;
+use firedrill_core::service;
 use firedrill_runtime::node::Health;
 use firedrill_runtime::node::backend::{METRICS_CONTENT_TYPE, Member, Status};
 use firedrill_runtime::{CommandError, Counter, NodeHandle};
@@ -170,8 +171,12 @@ async fn health(State(node): State<NodeHandle>) -> Json<Health> {
 }
 
 async fn ready(State(node): State<NodeHandle>) -> Response {
-    let is_ready = node.is_ready();
-    readiness(is_ready, if is_ready { None } else { node.rollout_problem() })
+    use service::Problem::{AwaitsPeers, InvalidCertificate, Unreached};
+
+    // For the other problems, the released response has no `reason`.
+    let problem = node.rollout_problem();
+    let shown = problem.filter(|problem| matches!(problem, AwaitsPeers | InvalidCertificate | Unreached));
+    readiness(problem.is_none(), shown.map(service::Problem::message))
 }
 
 async fn netting_ready(State(node): State<NodeHandle>) -> Response {

@@ -111,7 +111,7 @@ impl Server {
 
     async fn follow_tls_files(&self) {
         match &self.tls {
-            Some(tls) => tls.follow_files().await,
+            Some(tls) => _ = tokio::join!(tls.follow_files(), tls.watch_certificate(&self.node)),
             None => std::future::pending().await,
         }
     }

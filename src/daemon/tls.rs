@@ -12,6 +12,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use firedrill_core::config::{Config, Options, TlsOptions};
+use firedrill_runtime::NodeHandle;
 use firedrill_runtime::node::HTTP_FACT;
 use tokio::net::TcpStream;
 use tokio_rustls::server::TlsStream;
@@ -24,6 +25,8 @@ use crate::forward::{Client, Misrouted};
 
 /// The same as for files of tokens.
 const REREAD: Duration = Duration::from_secs(10);
+/// The time between two checks of the certificate in use.
+const RECHECK: Duration = Duration::from_secs(1);
 
 /// Checks that the TLS files, if any, are usable, and that peers and clients would accept the certificate now.
 ///
@@ -132,6 +135,32 @@ impl Tls {
                 warn!(%why, "the TLS files are invalid; the node keeps the certificate and the CAs that it has");
             }
             reported = problem;
+        }
+    }
+
+    /// Tells take-over for ever whether the certificate in use still passes the check that it passed at the start.
+    ///
+    /// Peers notice an expired certificate only if they forward, and remove its node only with a majority.
+    pub(crate) async fn watch_certificate(&self, node: &NodeHandle) {
+        if node.reachability().boot().is_none() {
+            return std::future::pending().await;
+        }
+
+        let mut was_invalid = false;
+        loop {
+            tokio::time::sleep(RECHECK).await;
+
+            let problem = self.current().verify(&self.options, self.address).err();
+            node.reachability().set_certificate_invalid(problem.is_some());
+
+            match (&problem, was_invalid) {
+                (Some(why), false) => {
+                    warn!(%why, "this node gives up its scopes until it has a valid certificate")
+                }
+                (None, true) => info!("the certificate is valid again"),
+                (Some(_), true) | (None, false) => {}
+            }
+            was_invalid = problem.is_some();
         }
     }
 

@@ -10,6 +10,7 @@ use firedrill_core::config::Config;
 use firedrill_core::id::{NameError, NodeId};
 use firedrill_core::netting::error::NettingError;
 use firedrill_core::node::MemberView;
+use firedrill_core::service::{self, Condition, Problem, Service};
 use tokio::sync::Mutex;
 
 use super::backend::LedgerBackend;
@@ -97,8 +98,9 @@ impl NodeHandle {
         &self.0.cluster
     }
 
-    /// Announces a shutdown: the node is no longer ready, long polls return, and work under its lease ends. Calls still succeed, so
-    /// that requests can drain. With take-over, the node hands its scopes over, and refers their movements to the new owners.
+    /// Announces a shutdown: the node is no longer ready, long polls return, work under its lease ends, and it hands the lease over.
+    /// Calls still succeed, so that requests can drain. With take-over, the node hands its scopes over, and refers their movements to
+    /// the new owners.
     pub fn begin_shutdown(&self) {
         self.advance(Stage::Draining);
     }
@@ -116,41 +118,52 @@ impl NodeHandle {
     pub fn health(&self) -> Health {
         let meter = self.has_netting().then(|| self.meter());
         let store = self.store_status().map(StoreStatus::health);
-        Health::of(self.cluster().view(), self.cluster().issuance(IssuanceHealth::of), meter, store)
+        let netting = meter.map(|meter| meter.readiness.health(self.service()));
+        Health::of(self.cluster().view(), self.cluster().issuance(IssuanceHealth::of), netting, meter, store)
     }
 
     /// Whether the node has caught up with its peers, so that a rollout may stop the next one.
     ///
     /// An outage of the database does not change this, since it would take all nodes out of service at once.
     pub fn is_ready(&self) -> bool {
-        let lacks_rows = self.cluster().issuance(|issuance| issuance.missing_rows() > 0).unwrap_or(false);
-        let holds_rollout = self.store_status().is_some_and(StoreStatus::holds_rollout)
-            || self.meter().readiness.awaits_peers();
-        self.stage() == Stage::Serving && !lacks_rows && !holds_rollout && self.cluster().has_caught_up()
+        self.service().ready.is_none()
     }
 
-    /// Why take-over keeps this node from being ready, if it does.
+    /// Why [`is_ready`](Self::is_ready) is false; none if it is true.
     #[doc(hidden)]
-    pub fn rollout_problem(&self) -> Option<&'static str> {
-        self.meter().readiness.awaits_peers().then(|| self.reachability().problem()).flatten()
+    pub fn rollout_problem(&self) -> Option<Problem> {
+        self.service().ready
     }
 
     /// Why netting does not work on this node now; none if it does.
     pub fn netting_problem(&self) -> Option<&'static str> {
-        self.commit_problem().or_else(|| self.meter().readiness.health().unable)
+        self.service().netting.map(Problem::message)
     }
 
     /// Why this node cannot commit a payment now; none if it can. This is the check for a load balancer.
     ///
     /// Unlike [`netting_problem`](Self::netting_problem), it ignores frozen accounts and stopped credits, which all nodes report at once.
     pub fn commit_problem(&self) -> Option<&'static str> {
-        if !self.has_netting() {
-            return Some("this node has no netting: set enabled and nodes in [netting]");
+        self.service().commit.map(Problem::message)
+    }
+
+    fn service(&self) -> Service {
+        service::judge(self.condition(), self.reachability().standing())
+    }
+
+    /// Gathers the facts that decide whether this node is in service.
+    pub(super) fn condition(&self) -> Condition {
+        let lacks_rows = self.cluster().issuance(|issuance| issuance.missing_rows() > 0).unwrap_or(false);
+        let ledger =
+            if self.has_netting() { self.meter().readiness.ledger() } else { service::Ledger::Absent };
+
+        Condition {
+            is_stopping: self.stage() > Stage::Serving,
+            has_caught_up: !lacks_rows && self.cluster().has_caught_up(),
+            holds_rollout: self.store_status().is_some_and(StoreStatus::holds_rollout),
+            has_invalid_certificate: self.reachability().has_invalid_certificate(),
+            ledger,
         }
-        if self.stage() > Stage::Serving {
-            return Some("the node is stopping");
-        }
-        self.meter().readiness.commit_problem()
     }
 
     /// All metrics, in the Prometheus text format. A service can append them to its own.
@@ -161,7 +174,7 @@ impl NodeHandle {
         text.push_str(&exposition::nodes_folded(cluster.nodes_folded()));
 
         text.extend(cluster.issuance(|issuance| exposition::render(issuance.series().into_iter())));
-        text.extend(self.has_netting().then(|| self.meter().render()));
+        text.extend(self.has_netting().then(|| self.meter().render(self.service())));
         text.extend(self.store_status().map(|store| store.health().render()));
         text.push_str(&exposition::token_files_invalid(self.meter().look().invalid_token_files.len()));
         text + &exposition::build_info()
@@ -198,6 +211,8 @@ impl NodeHandle {
     }
 
     pub(super) fn advance(&self, to: Stage) {
+        debug_assert!(to > Stage::Serving, "a node only advances towards its end");
+
         self.0.stage.update(|stage| to.max(stage));
     }
 }

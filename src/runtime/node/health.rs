@@ -182,6 +182,7 @@ impl Health {
     pub(crate) fn of(
         view: NodeView,
         issuance: Option<IssuanceHealth>,
+        netting: Option<NettingHealth>,
         meter: Option<&Meter>,
         store: Option<StoreHealth>,
     ) -> Self {
@@ -194,7 +195,7 @@ impl Health {
         };
         let membership = Component { status: Status::Up, details };
         let issuance = issuance.map(|details| Component { status: Status::Up, details });
-        let netting = meter.map(|meter| Component { status: Status::Up, details: meter.readiness.health() });
+        let netting = netting.map(|details| Component { status: Status::Up, details });
         let archive = meter.map(|meter| meter.archived(|health| health.clone()));
         let archive = archive.filter(|archive| archive.after_days.is_some());
         let archive = archive.map(|details| Component { status: Status::Up, details });
@@ -251,7 +252,7 @@ mod tests {
             missing_rows: BTreeMap::from([(NodeId::new("node-a").unwrap(), 4100)]),
             standstill: None,
         };
-        let text = serde_json::to_string(&Health::of(view, Some(issuance), None, None)).unwrap();
+        let text = serde_json::to_string(&Health::of(view, Some(issuance), None, None, None)).unwrap();
         assert_eq!(
             text,
             concat!(

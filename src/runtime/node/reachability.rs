@@ -1,11 +1,12 @@
-//! What take-over shares with the rest of a node: whether it should get calls, and the probes of the forwarding path.
+//! What take-over shares with the rest of a node: its standing, and the probes of the forwarding path.
 //!
 //! Spec: docs/cluster/netting.md, Unreachable nodes.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use firedrill_core::id::NodeId;
-use firedrill_core::netting::takeover::{ProbeTarget, Standing, Takeover};
+use firedrill_core::netting::takeover::{ProbeTarget, Takeover};
+use firedrill_core::service::Standing;
 
 /// The state of take-over that health checks and the server of `firedrilld` use.
 #[derive(Debug, Default)]
@@ -16,6 +17,7 @@ struct State {
     /// None without take-over.
     boot: Option<u64>,
     standing: Standing,
+    has_invalid_certificate: bool,
     removed: Vec<NodeId>,
     targets: Vec<ProbeTarget>,
     answered: Vec<ProbeTarget>,
@@ -44,6 +46,11 @@ impl Reachability {
         }
     }
 
+    /// Reports whether a new connection to this node's server would fail on its certificate.
+    pub fn set_certificate_invalid(&self, is_invalid: bool) {
+        self.state().has_invalid_certificate = is_invalid;
+    }
+
     /// Whether a node is off the list without having handed over, so that it may never answer a call.
     pub fn is_removed(&self, node: &NodeId) -> bool {
         self.state().removed.contains(node)
@@ -53,19 +60,8 @@ impl Reachability {
         self.state().standing
     }
 
-    /// Why a load balancer should send no calls.
-    pub(super) fn problem(&self) -> Option<&'static str> {
-        match self.standing() {
-            Standing::InService => None,
-            Standing::Starting => Some("the node is waiting until its peers reach it"),
-            Standing::Unreached => Some(
-                "the nodes that own the scopes do not reach this node: if that lasts, check the network, the cluster secret, and the \
-                 addresses and certificate that it publishes",
-            ),
-            Standing::Evicted => Some(
-                "an operator has evicted this node: to undo that, POST /netting/nodes/{node}/readmit with its id",
-            ),
-        }
+    pub(super) fn has_invalid_certificate(&self) -> bool {
+        self.state().has_invalid_certificate
     }
 
     pub(super) fn take_answered(&self) -> Vec<ProbeTarget> {

@@ -1,8 +1,8 @@
-//! Whether netting works on this node: its store is verified and commits writes, and no account is frozen.
+//! The state of this node's ledger: whether it is verified and commits writes, and whether an account is frozen.
 //!
 //! A probe looks for frozen accounts, so the answer does not depend on callers: none come to a node that is not ready.
 //!
-//! Spec: docs/cluster/recovery.md, Readiness of netting.
+//! Spec: docs/cluster/netting.md, When a node is in service.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use firedrill_core::netting::names::Account;
 use firedrill_core::netting::store::{ACCOUNTS_MAX, Accounts, Answer, Balances, Verdict};
-use firedrill_core::netting::takeover::Standing;
+use firedrill_core::service::{Ledger, Problem, Service};
 use serde::Serialize;
 use tokio::time::Instant;
 use tracing::{debug, error};
@@ -54,34 +54,23 @@ impl Readiness {
         self.frozen.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Why this node cannot commit payments. Problems that affect only some accounts do not count.
-    pub(crate) fn commit_problem(&self) -> Option<&'static str> {
-        self.store_problem().or_else(|| self.reachability.problem())
-    }
-
-    fn store_problem(&self) -> Option<&'static str> {
-        self.store.ledger_problem().or_else(|| self.commits.problem())
-    }
-
-    /// Whether a rollout has to wait until the peers reach this node, which they never will if its secret is wrong.
-    pub(crate) fn awaits_peers(&self) -> bool {
-        match self.reachability.standing() {
-            Standing::Unreached => true,
-            // The node cannot find out without its store, and a problem of the store must not make all nodes unready.
-            Standing::Starting => self.store_problem().is_none(),
-            Standing::InService | Standing::Evicted => false,
+    pub(crate) fn ledger(&self) -> Ledger {
+        if let Some(why) = self.store.ledger_problem().or_else(|| self.commits.problem()) {
+            Ledger::Unusable(why)
+        } else if let Some(why) = self.store.credit_problem() {
+            Ledger::Impaired(why)
+        } else if !self.frozen().is_empty() {
+            Ledger::Impaired("accounts were altered in the database, and are frozen: the log names them")
+        } else {
+            Ledger::Sound
         }
     }
 
-    pub(crate) fn health(&self) -> NettingHealth {
+    pub(crate) fn health(&self, service: Service) -> NettingHealth {
         let frozen_accounts = self.frozen().len();
-        let frozen = (frozen_accounts > 0)
-            .then_some("accounts were altered in the database, and are frozen: the log names them");
-
-        let commit_problem = self.commit_problem();
         NettingHealth {
-            unable: commit_problem.or(self.store.credit_problem()).or(frozen),
-            can_commit: commit_problem.is_none(),
+            unable: service.netting.map(Problem::message),
+            can_commit: service.commit.is_none(),
             store_up: self.store.is_up(),
             frozen_accounts,
             ledger_missing: self.store.is_ledger_missing(),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-use firedrill_core::netting::takeover::Standing;
+use firedrill_core::service::Service;
 
 use super::meter::{ACCEPTED, BUCKETS_MS, Counts, KINDS, Meter, Operation};
 use crate::node::exposition::head;
@@ -40,7 +40,7 @@ const ENDS: [&str; 7] = [
 
 impl Meter {
     /// Every series.
-    pub(crate) fn render(&self) -> String {
+    pub(crate) fn render(&self, service: Service) -> String {
         let counts = self.look().clone();
         let mut text = String::new();
         counts.calls(&mut text);
@@ -50,10 +50,14 @@ impl Meter {
         counts.sweeps(&mut text);
         counts.archive(&mut text);
         counts.takeover(&mut text);
-        let is_evicted = self.readiness.reachability.standing() == Standing::Evicted;
-        gauge(&mut text, "takeover_evicted", "Whether an operator has evicted this node.", is_evicted.into());
+        gauge(
+            &mut text,
+            "takeover_evicted",
+            "Whether an operator has evicted this node.",
+            service.is_evicted.into(),
+        );
         let NettingHealth { store_up, can_commit, frozen_accounts, ledger_missing, .. } =
-            self.readiness.health();
+            self.readiness.health(service);
         gauge(&mut text, "store_up", "Whether the ledger answered its last probe.", store_up.into());
         gauge(&mut text, "can_commit", "Whether this node can commit payments.", can_commit.into());
         let help = "Accounts that were altered in the database, and are refused.";
@@ -196,11 +200,18 @@ mod tests {
     use std::collections::BTreeSet;
     use std::time::Duration;
 
+    use firedrill_core::service::{Condition, Standing, judge};
+
     use super::*;
+
+    fn render(meter: &Meter) -> String {
+        let condition = Condition { ledger: meter.readiness.ledger(), ..Condition::SOUND };
+        meter.render(judge(condition, Standing::default()))
+    }
 
     #[test]
     fn every_series_is_there_at_0_from_boot_once_under_one_head() {
-        let text = Meter::default().render();
+        let text = render(&Meter::default());
         let mut heads = BTreeSet::new();
         let mut series = BTreeSet::new();
         for line in text.lines() {
@@ -223,7 +234,7 @@ mod tests {
         meter.look().store[1].within[0] = 1;
         meter.look().store[1].within[2] = 1;
         meter.look().store[1].took = Duration::from_millis(15);
-        let text = meter.render();
+        let text = render(&meter);
         let of = |bound: &str| {
             let name = format!(
                 "firedrill_netting_store_request_seconds_bucket{{request=\"accept\",le=\"{bound}\"}} "

@@ -164,13 +164,13 @@ async fn drive(
     let origin = tokio::time::Instant::now();
     let mut under_way = JoinSet::new();
     let mut out = Outbox::new();
-    let mut is_leaving = false;
     let mut input = Input::Wake;
 
     while let Some(in_force) = node.cluster().netting(|netting| netting.placement().clone()) {
         let now = Instant::ZERO.after(origin.elapsed());
         let heard: Vec<NodeId> = node.members().into_iter().map(|member| member.id).collect();
-        let surroundings = Surroundings { in_force: &in_force, heard: &heard };
+        let condition = node.condition();
+        let surroundings = Surroundings { in_force: &in_force, heard: &heard, condition };
 
         for target in node.reachability().take_answered() {
             machine.handle(now, Input::Probed(target), surroundings, &mut out);
@@ -198,10 +198,7 @@ async fn drive(
         let Some(wake) = machine.next_wake() else { return };
         input = tokio::select! {
             biased;
-            () = node.stopping(), if !is_leaving => {
-                is_leaving = true;
-                Input::Leave
-            }
+            () = node.stopping(), if !condition.is_stopping => Input::Wake,
             Some(Ok(answered)) = under_way.join_next() => answered,
             () = sleep(wake.since(now)) => Input::Wake,
         };

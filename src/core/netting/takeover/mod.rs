@@ -6,7 +6,8 @@
 //! Invariant: a peer's silence counts only while this node's own heartbeats are committed without a gap on the store's clock. So
 //! neither an outage of the store nor a step of its clock looks like a dead peer.
 //!
-//! Absent: sending probes. The driver does that, and only reports their answers.
+//! Absent: sending probes. The driver does that, and only reports their answers. Also whether this node wants scopes, which
+//! [`service::judge`] decides.
 //!
 //! Spec: docs/cluster/netting.md, Take-over.
 
@@ -28,6 +29,7 @@ use super::machine::ANSWER_PATIENCE;
 use crate::id::NodeId;
 use crate::io::Outbox;
 use crate::placement::Placement;
+use crate::service::{self, Condition, Listing, Ownership, Standing};
 use crate::time::{Instant, WallTime};
 
 /// The time between two heartbeats, which is also how long a node may go by an outdated list.
@@ -83,8 +85,6 @@ pub struct ProbeTarget {
 #[derive(Debug, Clone)]
 pub enum Input {
     Wake,
-    /// The node has begun to shut down.
-    Leave,
     /// The heartbeat with this number was committed, or has failed.
     Answered(u64, Option<Snapshot>),
     /// This process has answered a probe, or cannot be probed for a reason that says nothing against it.
@@ -98,19 +98,8 @@ pub struct Surroundings<'a> {
     pub in_force: &'a Placement,
     /// The members in the node's view.
     pub heard: &'a [NodeId],
-}
-
-/// Whether a node should get calls.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-pub enum Standing {
-    /// It is listed or about to be, or take-over is not active.
-    #[default]
-    InService,
-    /// It was not listed at its start, and no heartbeat has been answered yet.
-    Starting,
-    /// It is not listed, and the listed nodes do not reach it.
-    Unreached,
-    Evicted,
+    /// The driver sends [`Input::Wake`] when the node begins to stop. Other changes can wait for the next heartbeat.
+    pub condition: Condition,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -144,7 +133,8 @@ pub struct Takeover {
     sent: u64,
     sent_at: Instant,
     send_at: Instant,
-    is_leaving: bool,
+    /// As of the latest input.
+    condition: Condition,
 }
 
 impl Takeover {
@@ -167,7 +157,7 @@ impl Takeover {
             sent: 0,
             sent_at: now,
             send_at: now,
-            is_leaving: false,
+            condition: Condition::SOUND,
         }
     }
 
@@ -188,19 +178,27 @@ impl Takeover {
     }
 
     pub fn standing(&self) -> Standing {
-        let Some(NodeList { placement, .. }) = &self.roster.list else { return Standing::InService };
+        let Some(NodeList { placement, .. }) = &self.roster.list else { return Standing::default() };
 
-        if self.roster.evicted.contains(&self.me) {
-            Standing::Evicted
-        } else if placement.has(&self.me) {
-            Standing::InService
+        let unreachable = self.unreachable();
+        let listing = if placement.has(&self.me) {
+            Listing::Listed
         } else if self.answered.is_none() {
-            Standing::Starting
+            Listing::Starting
         } else if self.reach().is_welcome(placement, &self.me) {
-            Standing::InService
+            Listing::Reached
+        } else if unreachable.is_empty() {
+            Listing::InDoubt
         } else {
-            Standing::Unreached
-        }
+            Listing::Unreached
+        };
+
+        let is_split = unreachable.iter().any(|peer| placement.has(peer));
+        Standing { listing, is_split, is_evicted: self.roster.evicted.contains(&self.me) }
+    }
+
+    fn ownership(&self) -> Ownership {
+        service::judge(self.condition, self.standing()).ownership
     }
 
     /// The running peers that this node has been unable to reach for the whole timeout, or that have been unable to reach it.
@@ -232,15 +230,15 @@ impl Takeover {
         surroundings: Surroundings<'_>,
         out: &mut Outbox<Output>,
     ) {
-        let Surroundings { in_force, heard } = surroundings;
+        let Surroundings { in_force, heard, condition } = surroundings;
+
+        debug_assert!(condition.is_stopping || !self.condition.is_stopping, "a stop is final");
+        let begins_to_stop = condition.is_stopping && !self.condition.is_stopping;
+        self.condition = condition;
 
         let was_active = self.roster.list.is_some();
         match input {
             Input::Wake => {}
-            Input::Leave => {
-                self.is_leaving = true;
-                self.send_at = now;
-            }
             Input::Answered(number, snapshot) => self.answered(number, snapshot, heard),
             Input::Probed(ProbeTarget { node, boot }) => {
                 if let Some(peer) = self.peers.get_mut(&node).filter(|peer| peer.boot == boot) {
@@ -258,6 +256,9 @@ impl Takeover {
             out.push(Output::SetNodes(wanted.clone()));
         }
 
+        if begins_to_stop {
+            self.send_at = now;
+        }
         if self.next_wake().is_some_and(|due| due <= now) {
             self.sent += 1;
             self.sent_at = now;
@@ -284,7 +285,7 @@ impl Takeover {
         self.observe_peers(elapsed, heard);
 
         let is_listed = self.roster.list.as_ref().is_some_and(|list| list.placement.has(&self.me));
-        let is_waiting = !is_listed && !self.is_shut_out();
+        let is_waiting = !is_listed && matches!(self.ownership(), Ownership::Claims | Ownership::Waits);
         let advance = |timer: Duration, runs: bool| match elapsed {
             Some(elapsed) if runs => timer.saturating_add(elapsed),
             Some(_) | None => Duration::ZERO,
@@ -292,15 +293,6 @@ impl Takeover {
         self.steady = advance(self.steady, true);
         self.waiting_for = advance(self.waiting_for, is_waiting);
         self.listed_for = advance(self.listed_for, is_listed);
-    }
-
-    /// Whether the node's probation has to begin anew. It goes on while a start or a pause leaves the paths in doubt.
-    fn is_shut_out(&self) -> bool {
-        match self.standing() {
-            Standing::InService | Standing::Starting => false,
-            Standing::Unreached => !self.unreachable().is_empty(),
-            Standing::Evicted => true,
-        }
     }
 
     fn observe_peers(&mut self, elapsed: Option<Duration>, heard: &[NodeId]) {
@@ -338,18 +330,20 @@ impl Takeover {
     }
 
     fn heartbeat(&self) -> Heartbeat {
-        let expired = self.peers.iter().filter(|(_, peer)| peer.is_silent() && !self.is_leaving);
+        let ownership = self.ownership();
+        let is_leaving = ownership == Ownership::HandsOver;
+        let expired = self.peers.iter().filter(|(_, peer)| peer.is_silent() && !is_leaving);
 
         let rejoins = self.roster.nodes.get(&self.me).map_or(0, |own| own.rejoins);
         let probation = self.timeout.saturating_mul(1 << rejoins.min(DOUBLINGS_MAX));
-        let may_join = self.waiting_for >= probation && self.standing() == Standing::InService;
+        let may_join = self.waiting_for >= probation && ownership == Ownership::Claims;
         let joins = match &self.roster.list {
             Some(list) if may_join => Some(list.version),
             Some(_) | None => None,
         };
 
         // Until a dead peer has had time to look dead, its last report could still remove a node.
-        let knows_who_is_live = self.steady > GAP_MAX && !self.is_leaving;
+        let knows_who_is_live = self.steady > GAP_MAX && !is_leaving;
 
         Heartbeat {
             node: self.me.clone(),
@@ -360,7 +354,8 @@ impl Takeover {
             report: self.report.clone(),
             live: if knows_who_is_live { self.live.clone() } else { BTreeSet::new() },
             is_stable: self.listed_for >= STABLE,
-            is_leaving: self.is_leaving,
+            withdraws: ownership == Ownership::Withdraws,
+            is_leaving,
         }
     }
 }

@@ -103,8 +103,10 @@ impl<'a> Reach<'a> {
 
     /// Whether most nodes, listed or not, are on this node's side. Otherwise a minority that holds the list would keep them out.
     fn has_majority(&self, list: &Placement, node: &NodeId) -> bool {
+        // The node itself counts even if it is evicted, so that an eviction has no effect on whether it is reached.
         let may_join = |other: &&NodeId| self.is_live(other) && !self.roster.evicted.contains(*other);
-        let all: BTreeSet<&NodeId> = self.live.iter().filter(may_join).chain(list.nodes()).collect();
+        let all: BTreeSet<&NodeId> =
+            self.live.iter().filter(may_join).chain(list.nodes()).chain([node]).collect();
 
         let is_on_side =
             |other: &&&NodeId| **other == node || (self.reaches(node, other) && self.reaches(other, node));

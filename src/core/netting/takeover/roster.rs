@@ -80,6 +80,8 @@ pub struct Heartbeat {
     pub live: BTreeSet<NodeId>,
     /// The sender has been listed for long enough that its earlier failures no longer count.
     pub is_stable: bool,
+    /// The sender gives up its scopes, but keeps running and may join again.
+    pub withdraws: bool,
     pub is_leaving: bool,
 }
 
@@ -197,6 +199,9 @@ impl Roster {
         };
         let staying = current.nodes().iter().filter(stays).filter(|node| !self.evicted.contains(*node));
         let mut nodes: Vec<NodeId> = staying.cloned().collect();
+        if heartbeat.withdraws {
+            nodes.retain(|node| *node != heartbeat.node);
+        }
 
         // A majority belongs to one version of the list, so it removes one node at a time, and none beside another change.
         if self.list.is_some() && nodes == current.nodes() {
@@ -208,12 +213,13 @@ impl Roster {
         }
 
         let joins = self.list.as_ref().is_some_and(|list| heartbeat.joins == Some(list.version));
-        let may_join = !heartbeat.is_leaving && !self.evicted.contains(&heartbeat.node);
+        let may_join =
+            !heartbeat.is_leaving && !heartbeat.withdraws && !self.evicted.contains(&heartbeat.node);
         if (joins || nodes.is_empty()) && may_join && !nodes.contains(&heartbeat.node) {
             nodes.push(heartbeat.node.clone());
         }
 
-        // The last node stays listed when it leaves, until another one replaces it.
+        // The last node stays listed when it leaves or withdraws, until another one replaces it.
         Placement::new(nodes).ok()
     }
 }

@@ -16,6 +16,7 @@ struct Cluster {
     now: Instant,
     names: Vec<NodeId>,
     machines: Vec<Takeover>,
+    conditions: Vec<Condition>,
     roster: Roster,
     gossip_cut: Vec<Way>,
     forwarding_cut: Vec<Way>,
@@ -37,6 +38,7 @@ impl Cluster {
         Self {
             now: Instant::ZERO,
             machines: machines.collect(),
+            conditions: vec![Condition::SOUND; names.len()],
             names,
             roster: Roster::default(),
             gossip_cut: Vec::new(),
@@ -67,7 +69,8 @@ impl Cluster {
             (0..self.names.len()).filter(hears).map(|peer| self.names[peer].clone()).collect();
         let machine = &mut self.machines[node];
         let in_force = machine.configured.clone();
-        let surroundings = Surroundings { in_force: &in_force, heard: &heard };
+        let surroundings =
+            Surroundings { in_force: &in_force, heard: &heard, condition: self.conditions[node] };
 
         let mut out = Outbox::new();
         for target in machine.probe_targets() {
@@ -107,7 +110,7 @@ fn a_node_whose_api_no_peer_reaches_leaves_after_the_timeout_and_returns_after_i
     cluster.forwarding_cut = vec![(0, 2), (1, 2)];
     assert_eq!(cluster.run(4), "012");
     assert_eq!(cluster.run(3), "01");
-    assert_eq!(cluster.machines[2].standing(), Standing::Unreached);
+    assert_eq!(cluster.machines[2].standing().listing, Listing::Unreached);
 
     // An outage of the store makes it neither look reached nor return.
     cluster.is_store_up = false;
@@ -115,12 +118,12 @@ fn a_node_whose_api_no_peer_reaches_leaves_after_the_timeout_and_returns_after_i
     cluster.is_store_up = true;
     for _ in 0..60 {
         assert_eq!(cluster.run(1), "01");
-        assert_eq!(cluster.machines[2].standing(), Standing::Unreached);
+        assert!(matches!(cluster.machines[2].standing().listing, Listing::InDoubt | Listing::Unreached));
     }
 
     cluster.forwarding_cut.clear();
     assert_eq!(cluster.run(4), "01");
-    assert_eq!(cluster.machines[2].standing(), Standing::InService);
+    assert_eq!(cluster.machines[2].standing().listing, Listing::Reached);
     assert_eq!(cluster.run(3), "012");
 }
 
@@ -154,7 +157,7 @@ fn a_split_without_a_majority_removes_nobody_and_is_reported() {
 
         assert_eq!(cluster.version(), 1, "{cut:?}");
         assert!(cluster.machines[0].unreachable().contains(&cluster.names[nodes - 1]), "{cut:?}");
-        assert!(cluster.machines.iter().all(|machine| machine.standing() == Standing::InService));
+        assert!(cluster.machines.iter().all(|machine| machine.standing().listing == Listing::Listed));
     }
 }
 
@@ -216,13 +219,76 @@ fn an_eviction_lasts_until_it_is_undone_and_never_empties_the_list() {
     assert_eq!(cluster.roster.set_evicted(&second, true), Ok(()));
     assert_eq!(cluster.roster.set_evicted(&first, true), Err(EvictionError::LastNode));
     assert_eq!(cluster.run(60), "0");
-    assert_eq!(cluster.machines[1].standing(), Standing::Evicted);
+    assert_eq!(
+        cluster.machines[1].standing(),
+        Standing { listing: Listing::Reached, is_split: false, is_evicted: true }
+    );
 
     // It does not even replace the last node.
-    cluster.machines[0].is_leaving = true;
+    cluster.conditions[0].is_stopping = true;
     assert_eq!(cluster.run(60), "0");
     assert_eq!(cluster.roster.set_evicted(&second, false), Ok(()));
     assert_eq!(cluster.run(1), "1");
+}
+
+#[test]
+fn an_eviction_hides_no_broken_path() {
+    for (cut, listing) in [
+        (vec![(0, 2), (1, 2)], Listing::Unreached),
+        (vec![(0, 2)], Listing::Reached),
+        (vec![(2, 0), (2, 1)], Listing::Reached),
+    ] {
+        let mut cluster = Cluster::forwarding(3);
+        cluster.forwarding_cut = cut;
+        cluster.run(10);
+
+        assert_eq!(cluster.roster.set_evicted(&cluster.names[2], true), Ok(()));
+        assert_eq!(cluster.run(10), "01");
+        assert_eq!(cluster.machines[2].standing(), Standing { listing, is_split: true, is_evicted: true });
+    }
+}
+
+#[test]
+fn a_node_with_an_invalid_certificate_needs_no_majority_to_leave_and_returns_after_its_probation() {
+    let mut cluster = Cluster::new(&[Probing::Answers; 2]);
+    assert_eq!(cluster.run(5), "01");
+
+    cluster.conditions[1].has_invalid_certificate = true;
+    assert_eq!(cluster.run(1), "0");
+    assert_eq!(cluster.run(60), "0");
+    assert_eq!(cluster.version(), 2);
+
+    cluster.conditions[1] = Condition::SOUND;
+    assert_eq!(cluster.run(4), "0");
+    assert_eq!(cluster.run(2), "01");
+}
+
+#[test]
+fn if_all_certificates_are_invalid_the_last_node_stays_listed_until_another_has_a_valid_one() {
+    let mut cluster = Cluster::forwarding(3);
+    for condition in &mut cluster.conditions {
+        condition.has_invalid_certificate = true;
+    }
+    assert_eq!(cluster.run(60), "2");
+    assert_eq!(cluster.version(), 3);
+
+    cluster.conditions[0] = Condition::SOUND;
+    assert_eq!(cluster.run(7), "0");
+}
+
+#[test]
+fn a_node_that_cannot_commit_keeps_its_scopes_but_is_not_added() {
+    let mut cluster = Cluster::forwarding(2);
+    cluster.conditions[1].ledger = service::Ledger::Unusable("payments fail");
+    assert_eq!(cluster.run(30), "01");
+
+    for is_evicted in [true, false] {
+        assert_eq!(cluster.roster.set_evicted(&cluster.names[1], is_evicted), Ok(()));
+    }
+    assert_eq!(cluster.run(30), "0");
+
+    cluster.conditions[1] = Condition::SOUND;
+    assert_eq!(cluster.run(1), "01");
 }
 
 #[tier::ci]

@@ -1,5 +1,10 @@
 //! Take-over between real nodes on one PostgreSQL. The drills in `scenarios/netting` cover its timing.
 
+use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use firedrill_core::netting::takeover::PROBE_INTERVAL;
 use serde_json::{Value, json};
 
 use super::{Node, balance, block_on, exits, in_transaction, says, serves, sql};
@@ -214,19 +219,19 @@ fn an_eviction_moves_the_scopes_and_outlasts_a_restart() {
     serves(&b);
 }
 
+fn start_forwarding(node: &Node) -> Daemon {
+    let mut command = with_takeover(node, "5000").command();
+    command.arg("--forward");
+    Daemon::spawn(command)
+}
+
 #[tier::ci]
 #[test]
 fn a_node_that_publishes_a_wrong_address_is_removed_although_its_gossip_works() {
     let url = block_on(postgres("takeover_probe"));
     let [first, second, third] = Node::cluster("takeover-probe", &url, ["a", "b", "c"]);
-    let start = |node: &Node| {
-        let mut command = with_takeover(node, "5000").command();
-        command.arg("--forward");
-        Daemon::spawn(command)
-    };
-
-    let [a, _b] = [&first, &second].map(start);
-    let at = |address| start(&third.clone().with("CLUSTER__FACTS", &format!("http={address}")));
+    let [a, _b] = [&first, &second].map(start_forwarding);
+    let at = |address| start_forwarding(&third.clone().with("CLUSTER__FACTS", &format!("http={address}")));
 
     // The wrong process answers the probes.
     let c = at(a.admin);
@@ -246,9 +251,64 @@ fn a_node_that_publishes_a_wrong_address_is_removed_although_its_gossip_works() 
     shows(&a, "unreachable", &["c"]);
     assert_eq!([c.get("/health/ready").status, c.get("/health/commit").status], [503; 2]);
 
+    assert_eq!(a.post("/netting/nodes/c/evict").status, 200);
+    shows(&c, "evicted", &["c"]);
+    says(&c.get("/health/ready").body, &["do not reach this node"]);
+    assert_eq!(a.post("/netting/nodes/c/readmit").status, 200);
+
     c.stop();
-    let c = start(&third);
+    let c = start_forwarding(&third);
     shows(&a, "nodes", &["a", "b", "c"]);
     serves(&c);
     assert_eq!(record(&a, &own_scope(&c), "forwarded").status, 200);
+}
+
+/// Relays connections to `server`. While the returned flag is set, it closes new ones at once, and leaves established ones alone.
+fn firewall(listener: TcpListener, server: SocketAddr) -> Arc<AtomicBool> {
+    let is_closed = Arc::new(AtomicBool::new(false));
+    let flag = Arc::clone(&is_closed);
+
+    std::thread::spawn(move || {
+        for client in listener.incoming().flatten().filter(|_| !is_closed.load(Ordering::Relaxed)) {
+            let Ok(server) = TcpStream::connect(server) else { return };
+
+            for (from, to) in [(&client, &server), (&server, &client)] {
+                let [mut from, mut to] = [from, to].map(|stream| stream.try_clone().unwrap());
+                std::thread::spawn(move || {
+                    // An error ends the connection just as its close does.
+                    let _ = std::io::copy(&mut from, &mut to);
+                    let _ = to.shutdown(std::net::Shutdown::Write);
+                });
+            }
+        }
+    });
+    flag
+}
+
+#[tier::ci]
+#[test]
+fn a_node_that_accepts_no_new_connections_is_removed_although_its_old_ones_work() {
+    let url = block_on(postgres("takeover_firewall"));
+    let [first, second, third] = Node::cluster("takeover-firewall", &url, ["a", "b", "c"]);
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let third = third.with("CLUSTER__FACTS", &format!("http={}", listener.local_addr().unwrap()));
+
+    let [a, b, c] = [&first, &second, &third].map(start_forwarding);
+    let is_closed = firewall(listener, c.admin);
+    shows(&c, "nodes", &["a", "b", "c"]);
+    let scope = own_scope(&c);
+    for peer in [&a, &b] {
+        patiently("a forward succeeds", || (record(peer, &scope, "before").status == 200).then_some(()));
+    }
+
+    // Two more probes of each peer pass the firewall, and could leave their connections open.
+    std::thread::sleep(2 * PROBE_INTERVAL);
+    is_closed.store(true, Ordering::Relaxed);
+    shows(&a, "nodes", &["a", "b"]);
+    shows(&c, "nodes", &["a", "b"]);
+    assert_eq!([c.get("/health/ready").status, c.get("/health/commit").status], [503; 2]);
+
+    is_closed.store(false, Ordering::Relaxed);
+    shows(&a, "nodes", &["a", "b", "c"]);
+    serves(&c);
 }

@@ -84,6 +84,14 @@ impl Authority {
     }
 }
 
+/// The dates of a certificate that expires after this many seconds.
+pub(super) fn expiring_in(seconds: u64) -> String {
+    let script =
+        format!("import time; print(time.strftime('%Y%m%d%H%M%SZ', time.gmtime(time.time() + {seconds})))");
+    let output = Command::new("python3").args(["-c", &script]).output().unwrap();
+    format!("-startdate 20200101000000Z -enddate {}", String::from_utf8(output.stdout).unwrap().trim())
+}
+
 pub(super) fn copy(files: &[&str], from: &Path, to: &Path) {
     for file in files {
         fs::copy(from.join(file), to.join(file)).unwrap();

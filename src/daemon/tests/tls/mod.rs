@@ -5,6 +5,7 @@
 mod authority;
 mod forwarding;
 mod serving;
+mod takeover;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

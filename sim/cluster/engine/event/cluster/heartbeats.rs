@@ -7,6 +7,7 @@ use std::time::Duration;
 use firedrill_core::io::Outbox;
 use firedrill_core::netting::machine::Call;
 use firedrill_core::netting::takeover::{Heartbeat, Input, Output, Surroundings, Takeover};
+use firedrill_core::service::Condition;
 use firedrill_world::{Flow, HostIx, HostState, Instant, Service as _};
 
 use super::EventEngine;
@@ -53,7 +54,8 @@ impl<M: ClusterMachine> EventEngine<M> {
         let Some(&(boot, _)) = self.heartbeats.machines.get(&host) else { return };
 
         let process = Process { host, boot };
-        for output in self.deliver(process, Input::Leave) {
+        let stopping = Condition { is_stopping: true, ..Condition::SOUND };
+        for output in self.deliver(process, Input::Wake, stopping) {
             if let Output::Send(number, heartbeat) = output {
                 self.arrive(process, number, heartbeat, watch);
             }
@@ -70,7 +72,7 @@ impl<M: ClusterMachine> EventEngine<M> {
         };
 
         let mut flow = Flow::Continue;
-        for output in self.deliver(process, input) {
+        for output in self.deliver(process, input, Condition::SOUND) {
             match output {
                 Output::Send(number, heartbeat) => self.transmit(process, Task::AtStore(number, heartbeat)),
                 Output::SetNodes(placement) => {
@@ -83,7 +85,8 @@ impl<M: ClusterMachine> EventEngine<M> {
         flow
     }
 
-    fn deliver(&mut self, process: Process, input: Input) -> Vec<Output> {
+    /// This engine has no runtime that could find a fault in a node, so `condition` only says whether it stops.
+    fn deliver(&mut self, process: Process, input: Input, condition: Condition) -> Vec<Output> {
         let now = self.sim.now();
         let machine =
             self.heartbeats.machines.get_mut(&process.host).filter(|(boot, _)| *boot == process.boot);
@@ -99,7 +102,7 @@ impl<M: ClusterMachine> EventEngine<M> {
         let mut out = Outbox::new();
         let scheduled = machine.next_wake();
         let heard: Vec<_> = node.peers_in_view().map(|(id, _)| id.clone()).collect();
-        let surroundings = Surroundings { in_force: netting.placement(), heard: &heard };
+        let surroundings = Surroundings { in_force: netting.placement(), heard: &heard, condition };
         machine.handle(clocks::instant(now), input, surroundings, &mut out);
         if let Some(wake) = machine.next_wake().filter(|wake| Some(*wake) != scheduled) {
             self.heartbeats.schedule(clocks::world_instant(wake), process, Task::AtNode(Input::Wake));

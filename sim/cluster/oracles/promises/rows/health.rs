@@ -16,7 +16,7 @@ use crate::planning::planned::{call, one};
 use crate::scenario::catalog::{action, on};
 use crate::scenario::model::{HostIx, StoreSpec, StoreState, Target, Value};
 
-const READINESS: &str = "docs/cluster/recovery.md, Readiness of netting";
+const READINESS: &str = "docs/cluster/netting.md, When a node is in service";
 const CREDITS: &str = "docs/cluster/recovery.md, Credits that stop";
 pub(super) const ALONE_OR_NOT: Needs = Needs::netting(1..=3, Paying::Any).on(Simulates::WholeNode);
 const CREDITING: Needs = Needs::netting(1..=1, Paying::Credits).on(Simulates::WholeNode);

@@ -78,7 +78,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     },
     Promise {
         name: "unreachable_node_removed",
-        claim: "A node that a majority cannot reach loses its scopes, and fails `/health/commit` and `/health/ready`.",
+        claim: "A node that a majority cannot reach loses its scopes, and fails `/health/commit` and `/health/ready`, even if it is evicted.",
         source: UNREACHABLE,
         needs: Needs::netting(3..=5, Paying::Takeover),
         situation: isolate_a_node,
@@ -90,7 +90,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     },
     Promise {
         name: "evicted_node_removed",
-        claim: "An evicted node loses its scopes and fails `/health/commit`, but stays ready.",
+        claim: "An evicted node loses its scopes and fails `/health/commit`, but stays ready while its peers reach it.",
         source: "docs/cluster/netting.md, Evict a node",
         needs: PAIR,
         situation: |situation| _ = situation.strike("evict"),
@@ -271,7 +271,7 @@ fn unreachable_node_removed(facts: &Facts, host: HostIx) -> Option<Due> {
     let is_outvoted = facts.ledger.list.without(host) == others && others.len() >= 2;
     let is_steady = facts.running.iter().all(|node| {
         let client = &facts.ledger.clients[node.0];
-        !client.is_evicted && (node == host || client.listed_at < since)
+        node == host || (!client.is_evicted && client.listed_at < since)
     });
     if !is_alone
         || !is_outvoted
@@ -296,7 +296,9 @@ fn evicted_node_removed(facts: &Facts, host: HostIx) -> Option<Due> {
 
     // Only a node that was ready can stay so.
     let process = facts.process(host);
-    let has_to_be_ready = client.was_ready && process.is_ready && facts.settings.issuance.is_none();
+    let is_reached = facts.settled_since().is_some_and(|settled| settled.after(STEADY) <= since);
+    let has_to_be_ready =
+        is_reached && client.was_ready && process.is_ready && facts.settings.issuance.is_none();
 
     let health = process.health.as_ref().filter(|_| observers.contains(host));
     let has_right_probes =
