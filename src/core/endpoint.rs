@@ -170,6 +170,13 @@ impl Endpoint {
         self.run_due(now, out);
     }
 
+    /// Announces that [`Command::Leave`] will follow, so that an issuer hands over already. If this returns true, the endpoint has
+    /// to be woken now. This serves our runtime, and may change.
+    #[doc(hidden)]
+    pub fn announce_stop(&mut self, now: Instant) -> bool {
+        self.node.announce_stop(now)
+    }
+
     /// As [`Node::branch`].
     pub const fn branch(&mut self, salt: u64) {
         self.node_mut().branch(salt);

@@ -1,8 +1,8 @@
 //! The life of the process: listen, serve, drain, leave.
 //!
 //! The order matters. Both ports are taken before the node sends anything, so peers do not see a failed start. On
-//! shutdown the requests drain first, then the netting's sessions are settled, and then the node leaves: so an
-//! increment that was answered is in the farewell, and a movement that was accepted is posted.
+//! shutdown the node hands over its lease and scopes, the requests drain, the netting's sessions are settled, and then
+//! the node leaves: so an increment that was answered is in the farewell, and a movement that was accepted is posted.
 
 use std::io;
 use std::net::SocketAddr;

@@ -118,6 +118,16 @@ impl Shared {
         Ok(reply.ok_or(CommandError::Stopped)??)
     }
 
+    /// Tells the issuance that the node is about to stop, and notifies the driver. Repeating it changes nothing.
+    pub(crate) fn announce_stop(&self) {
+        let Some(mut state) = self.drive() else { return };
+        let now = state.clock.now();
+        if state.endpoint.announce_stop(now.instant) {
+            state.handle(EndpointInput::Wake);
+            self.changed.notify_one();
+        }
+    }
+
     /// Leaves a seed for the driver and notifies it.
     pub(crate) fn join(&self, seed: String) {
         self.joined.lock().unwrap_or_else(PoisonError::into_inner).push(seed);

@@ -166,6 +166,8 @@ pub struct Holdings {
     pub(crate) ended_streams: BTreeSet<Origin>,
     /// Whether any boot of this host has said goodbye, also one that was killed before it had ended.
     pub(crate) ever_departed: bool,
+    /// The last stream of this host when one of its boots retired, which the model allows only after a stop.
+    pub(crate) retired_stream: Option<Incarnation>,
     /// Whether an operator paused it.
     pub paused: bool,
     /// When an operator last resumed it.
@@ -285,6 +287,9 @@ impl AllRows {
             }
         }
         holdings.ever_departed |= look.node.has_departed();
+        if issuance.has_retired() {
+            holdings.retired_stream = issuance.spine().last_boot(issuance.id());
+        }
         if let Cause::Command(Command::PauseIssuance { paused }) = look.cause {
             if holdings.paused && !paused {
                 holdings.resumed_at = Some(look.at);
@@ -357,6 +362,7 @@ impl AllRows {
             ever_durable: std::mem::take(&mut holdings.ever_durable),
             ended_streams: std::mem::take(&mut holdings.ended_streams),
             ever_departed: holdings.ever_departed,
+            retired_stream: holdings.retired_stream,
             at_boot,
             heard: heard.collect(),
             ..Holdings::default()

@@ -63,6 +63,11 @@ impl Node {
         early
     }
 
+    /// Tells the issuance that this node is about to stop. Returns whether it has something to do.
+    pub(crate) fn announce_stop(&mut self, now: Instant) -> bool {
+        !self.departed && self.issuance.as_mut().is_some_and(|issuance| issuance.announce_stop(now))
+    }
+
     /// A message of a peer to the issuance; nobody's where there is none.
     pub(super) fn tell_issuance(&mut self, now: Now, from: &NodeId, message: Message) {
         let Some(issuance) = &mut self.issuance else { return };

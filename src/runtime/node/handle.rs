@@ -213,7 +213,9 @@ impl NodeHandle {
     pub(super) fn advance(&self, to: Stage) {
         debug_assert!(to > Stage::Serving, "a node only advances towards its end");
 
+        // In this order, work under the lease has ended before another node can have the lease.
         self.0.stage.update(|stage| to.max(stage));
+        self.cluster().shared.announce_stop();
     }
 }
 

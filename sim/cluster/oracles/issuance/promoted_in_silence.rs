@@ -1,6 +1,6 @@
 //! Nobody is replaced while rows arrive: a node promotes itself only if the tip of its spine has not risen for more
 //! than `silence_z`, by its own clock and counted from its boot at the earliest, or if it has heard the issuer's goodbye
-//! and nothing of it since.
+//! and nothing of it since, or if the issuer has retired.
 
 use std::time::Duration;
 
@@ -49,23 +49,30 @@ impl Oracle for PromotedInSilence {
     }
 }
 
-/// Whether the holder of the lease has said goodbye, and this node has heard that and has no sign of its return: it has not come
-/// into view, and no row of a later stream is here. With a fence, a claim that was under way at its return has two probes to finish.
+/// Whether the holder of the lease has retired, and this node has no row of a later stream. Or whether it has said goodbye, and this
+/// node has heard that and has no sign of its return: it has not come into view, and no row of a later stream is here. With a fence,
+/// a claim that was under way at its return has two probes to finish.
 pub(super) fn has_holder_left<S: Subject>(sight: &Sight<'_, S>, turn: &Turn<'_>) -> bool {
     let Some(holder) = turn.holdings.lease.as_ref().map(|lease| &lease.holder) else { return false };
+    let hosts = sight.world.peer(holder).map_or(&[][..], |holder| sight.world.hosts_of(holder));
+
+    // A resignation causes no event where it arrives, so this goes by its sender.
+    let stream = turn.issuance.spine().last_boot(holder);
+    let mut retired = hosts.iter().filter_map(|host| turn.all_rows.holdings(*host).retired_stream);
+    if retired.any(|retired| stream <= Some(retired)) {
+        return true;
+    }
+
     let Some(goodbye) = turn.holdings.goodbyes.get(holder) else { return false };
     let config = turn.issuance.config();
     let claim_ms = if config.fencing == Fencing::Majority { 2 * config.probe_timeout_ms } else { 0 };
     let is_back = |at| sight.look.now.instant.since(at) > Duration::from_millis(claim_ms);
-    let hosts = sight.world.peer(holder).map_or(&[][..], |holder| sight.world.hosts_of(holder));
     let said_it = hosts.iter().any(|host| {
         let has_left =
             sight.world.host(*host).boots.iter().any(|boot| boot.ended.is_some_and(|(_, graceful)| graceful));
         has_left || turn.all_rows.holdings(*host).ever_departed
     });
-    said_it
-        && !goodbye.back_at.is_some_and(is_back)
-        && turn.issuance.spine().last_boot(holder) == goodbye.stream
+    said_it && !goodbye.back_at.is_some_and(is_back) && stream == goodbye.stream
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 //!
 //! Other oracles judge the core's view and lease, so the handle only has to agree with the core. Health is judged by the faults.
 //!
-//! Spec: docs/cluster/recovery.md, Readiness of netting.
+//! Spec: docs/cluster/netting.md, When a node is in service.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -76,6 +76,9 @@ impl Model {
         }
 
         let Some(issuance) = step.node.issuance() else { return Ok(()) };
+        if issuance.has_retired() {
+            same("a stop before it retires", self.causes.hosts[step.host.0].stopped_at.is_some(), true)?;
+        }
         self.boots[step.host.0].reports.stepped(world, issuance, step.events, changed.issuance)
     }
 

@@ -33,7 +33,7 @@ impl Issuance {
             clock: self.clock(now),
             outvoted: self.is_outvoted(now.instant),
             in_flight: sealing.is_some(),
-            paused: self.paused,
+            paused: self.paused || self.has_retired(),
             fence_held: true,
         };
         if let Some(fence) = &self.fence {

@@ -2,6 +2,11 @@
 //!
 //! The last rows matter because nobody may have asked for them within a pull: a successor without them would seal their windows again.
 //!
+//! A node may need long to drain and settle, so it *retires* as soon as its stop is announced. A retired holder resigns with an
+//! answer that no probe asked for. Releases up to 0.1.5 ignore that, and wait for the goodbye.
+//!
+//! Invariant: a node that has retired never seals again in this boot, so it relies on no promise that it has released.
+//!
 //! Spec: docs/cluster/issuance.md, Handover.
 
 use alloc::collections::BTreeMap;
@@ -11,15 +16,16 @@ use alloc::vec::Vec;
 use super::Issuance;
 use crate::id::{Incarnation, NodeId};
 use crate::issuance::election::Decision;
-use crate::issuance::message::Page;
+use crate::issuance::message::{Page, Standing};
 use crate::issuance::row::Lease;
+use crate::issuance::window::Epoch;
 use crate::issuance::writer::LastWrites;
 use crate::limits::{FAREWELLS, PAGE_BYTES_MAX};
 use crate::rules::Guard;
 use crate::time::{Duration, Instant, Now};
 use crate::wire::message::Message;
 
-/// The round of a page that nobody asked for.
+/// The round of a page or an answer that nobody asked for.
 pub(super) const UNASKED: u64 = 0;
 /// An issuer that is back within this time after its goodbye keeps its lease. It is longer than the default push interval: if an earlier
 /// boot said that goodbye, the present one is heard meanwhile.
@@ -28,7 +34,17 @@ const HANDOVER_PAUSE: Duration = Duration::from_millis(700);
 /// More rows than a page holds.
 const LAST_ROWS_MAX: u64 = 512;
 
-/// The goodbye of a holder.
+/// How far this node has got in stopping.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Stage {
+    Running,
+    /// Its stop is announced. It goes on while no other node could succeed it.
+    Stopping,
+    /// It neither seals nor stands for election. It has resigned the lease at this epoch, if any.
+    Retired(Option<Epoch>),
+}
+
+/// The word of a holder that it seals no more.
 #[derive(Debug, Clone)]
 pub(super) struct Resignation {
     lease: Lease,
@@ -38,9 +54,64 @@ pub(super) struct Resignation {
     from: Instant,
     /// Until when, once it is back.
     until: Instant,
+    /// False while it has only retired, and so still answers probes.
+    has_departed: bool,
 }
 
 impl Issuance {
+    /// The node is about to stop. Returns whether that is news.
+    pub(crate) fn announce_stop(&mut self, now: Instant) -> bool {
+        if self.stage != Stage::Running {
+            return false;
+        }
+
+        self.stage = Stage::Stopping;
+        self.stirred = true;
+        self.due_at = self.due_at.min(now);
+        true
+    }
+
+    /// Whether this node is stopping, and has left the issuance to the others.
+    #[doc(hidden)]
+    pub const fn has_retired(&self) -> bool {
+        matches!(self.stage, Stage::Retired(_))
+    }
+
+    /// Retires a stopping node once another could succeed it, and resigns its lease.
+    pub(super) fn retire(&mut self, now: Now) {
+        if self.stage == Stage::Stopping && self.config.failover && self.has_heir() {
+            self.stage = Stage::Retired(None);
+            self.release_promises(now);
+        }
+
+        // A row that was on its way to the disk can bring the lease after the node has retired.
+        let Stage::Retired(resigned) = self.stage else { return };
+        if self.held_epoch() <= resigned {
+            return;
+        }
+        let Some((heirs, rows)) = self.last_rows(now) else { return };
+        self.stage = Stage::Retired(self.held_epoch());
+
+        let resignation = Standing::new(UNASKED, self.own_answer(now));
+        debug_assert!(!resignation.fit, "a retired node is not fit");
+        for heir in &heirs {
+            self.send(heir, rows.clone());
+            self.send(heir, Message::Standing(resignation));
+        }
+    }
+
+    fn has_heir(&self) -> bool {
+        self.live.intersection(&self.issuing).any(|peer| self.electorate.includes(peer))
+    }
+
+    /// This node's own elector is among the recipients, because it can still vote for the successor.
+    fn release_promises(&mut self, now: Now) {
+        let Some(release) = self.fence.as_ref().and_then(|fence| fence.claimant.last_request()) else {
+            return;
+        };
+        self.send_to_electors(now, release);
+    }
+
     /// What a node says before it stops, and to whom.
     pub(crate) fn last_words(&self, now: Now) -> Vec<(Vec<NodeId>, Message)> {
         let release = self.fence.as_ref().and_then(|fence| fence.claimant.last_request());
@@ -75,20 +146,42 @@ impl Issuance {
         Some((heirs.cloned().collect(), Message::Page(Arc::new(page))))
     }
 
-    /// A peer said goodbye. If it holds the lease, it is replaced soon.
-    pub(super) fn resigned(&mut self, peer: &NodeId) {
-        let now = self.at.instant;
+    /// A peer has retired. If it holds the lease, it is replaced soon.
+    pub(super) fn resigned(&mut self, now: Instant, peer: &NodeId) {
         let lease = self.spine.fold().lease.as_ref().filter(|lease| lease.holder == *peer);
         let Some(lease) = lease.cloned() else { return };
+
         let (stream, from) = (self.spine.last_boot(peer), now.after(HANDOVER_PAUSE));
-        self.resigned = Some(Resignation { lease, stream, from, until: Instant::FAR_FUTURE });
-        self.next_check = now.after(HANDOVER_PAUSE);
+        self.resigned =
+            Some(Resignation { lease, stream, from, until: Instant::FAR_FUTURE, has_departed: false });
+        self.next_check = from;
         if let Some(fence) = &mut self.fence {
             // Who had promised to support it may support this node now.
             fence.claimant.ask_again(now);
         }
+    }
 
-        if let Some(stream) = stream {
+    /// A peer said goodbye. If it holds the lease, that counts as its resignation, and is stored.
+    pub(super) fn said_goodbye(&mut self, peer: &NodeId) {
+        if self.spine.fold().lease.as_ref().is_none_or(|lease| lease.holder != *peer) {
+            return;
+        }
+
+        // The goodbye of a retired holder must not delay the election that its resignation has scheduled.
+        let is_standing =
+            |resigned: &Resignation| !resigned.has_departed && resigned.until == Instant::FAR_FUTURE;
+        let now = self.at.instant;
+        if !self.resignation(now).is_some_and(is_standing) {
+            self.resigned(now, peer);
+        } else if self.round.take_if(|round| round.asked().contains(peer)).is_some() {
+            // The round would wait in vain for the holder's answer.
+            self.next_check = now;
+        }
+        if let Some(resigned) = &mut self.resigned {
+            resigned.has_departed = true;
+        }
+
+        if let Some(stream) = self.spine.last_boot(peer) {
             let (origin, head) = self.goodbyes.insert(peer, stream);
             self.writer.note(origin, head);
         }
@@ -121,7 +214,7 @@ impl Issuance {
         }
     }
 
-    /// The goodbye of the present holder, unless it is back.
+    /// The resignation of the present holder, unless it is back.
     pub(super) fn resignation(&self, now: Instant) -> Option<&Resignation> {
         self.resigned.as_ref().filter(|Resignation { lease, stream, until, .. }| {
             let seals_again = self.has_new_stream(&lease.holder, *stream);
@@ -153,7 +246,12 @@ impl Issuance {
         Some(writes)
     }
 
-    /// Whether the holder of the lease has said goodbye, and had time to come back.
+    /// Whether an election need not probe the holder. One that has only retired may have a last row, or may have been restarted.
+    pub(super) fn has_holder_departed(&self, now: Instant) -> bool {
+        self.resignation(now).is_some_and(|resigned| resigned.has_departed && resigned.from <= now)
+    }
+
+    /// Whether the holder of the lease has resigned, and had time to come back.
     pub(super) fn has_holder_left(&self, now: Instant) -> bool {
         self.resignation(now).is_some_and(|resigned| resigned.from <= now)
     }

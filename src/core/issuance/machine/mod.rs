@@ -1,7 +1,7 @@
 //! The issuance of one node: combines spine, disk, pulls, election, fence and seal.
 //!
 //! [`Issuance`] receives what peers say, what the disk answers, who is in view and the time. Every call proceeds in
-//! one order: input, time, standing down, pulls, election, fence, seal, and finally the disk. Its outputs are wishes.
+//! one order: input, time, standing down, retiring, pulls, election, fence, seal, and finally the disk. Its outputs are wishes.
 //!
 //! Invariants: a row is sent, shown and counted only when it is durable here; received rows are in the fold at once;
 //! only one row of this node waits to become durable; only these survive a restart: the spine, what is known to be
@@ -29,7 +29,7 @@ use alloc::vec::Vec;
 use serde::{Deserialize, Serialize};
 
 use self::arrival::Arrival;
-use self::handover::Resignation;
+use self::handover::{Resignation, Stage};
 use super::election::{Answer, Decision, Electorate, Round};
 use super::event::IssuanceEvent;
 use super::fence::{Claimant, Elector, Intent, PromiseRecord};
@@ -161,7 +161,7 @@ pub struct Issuance {
     sealed_at: Option<Instant>,
     /// The window of that row.
     sealed_window: Option<Window>,
-    /// The last goodbye of a holder.
+    /// The last resignation of a holder.
     resigned: Option<Resignation>,
     /// The goodbyes of holders, including those that earlier boots heard.
     goodbyes: CopyOnWrite<Goodbyes>,
@@ -170,6 +170,7 @@ pub struct Issuance {
     /// The epoch at which this boot was issuer last, until it stands down.
     issued_at: Option<Epoch>,
     paused: bool,
+    stage: Stage,
 
     next_check: Instant,
     next_round: u64,
@@ -347,6 +348,7 @@ impl Issuance {
             promoted: None,
             issued_at: None,
             paused: false,
+            stage: Stage::Running,
             next_check: now.after(config.check_z.duration()),
             next_round: round(),
             round: None,
@@ -404,7 +406,7 @@ impl Issuance {
     pub(crate) fn left(&mut self, peer: &NodeId) {
         self.gone(peer);
         self.forget_settings(peer);
-        self.resigned(peer);
+        self.said_goodbye(peer);
     }
 
     /// A message to this machine was dropped: no document had told of its sender's boot yet.
@@ -484,6 +486,7 @@ impl Issuance {
         self.follow_fold(now);
         self.condense();
         self.stand_down(now);
+        self.retire(now);
         self.pull_due(now.instant);
         self.forgo_tail(now);
         self.watch_missing();

@@ -3,6 +3,7 @@
 use alloc::collections::{BTreeMap, BTreeSet};
 
 use super::Issuance;
+use super::handover::UNASKED;
 use crate::id::NodeId;
 use crate::issuance::election::{Answer, Ballot, Condition, Consent, Decision, Field, Outcome, Round};
 use crate::issuance::event::IssuanceEvent;
@@ -19,19 +20,22 @@ impl Issuance {
     /// getting them, as long as the disk here does not work.
     pub(crate) fn probed(&mut self, now: Now, from: &NodeId, probe: Probe) {
         self.takes_part(from);
+        self.send(from, Message::Standing(Standing::new(probe.round, self.own_answer(now))));
+    }
+
+    pub(super) fn own_answer(&self, now: Now) -> Answer {
         let condition = self.condition(now);
         // Others should not wait for a node that may not promote itself yet. The node that has to begin needs no
         // promotion.
         let begins = self.spine.fold().is_empty() && self.config.issuer == self.me;
         let ready = condition.is_holder || begins || !self.is_too_new(now.instant);
-        let answer = Answer {
-            fit: condition.fitness().is_ok() && ready,
+        Answer {
+            fit: condition.fitness().is_ok() && ready && !self.has_retired(),
             tip: self.spine.durable_tip(),
             epoch: self.spine.durable_epoch(),
             wall: now.wall,
             electorate: self.electorate.digest(),
-        };
-        self.send(from, Message::Standing(Standing::new(probe.round, answer)));
+        }
     }
 
     /// A peer reports its state.
@@ -41,6 +45,9 @@ impl Issuance {
         let mut answer = standing.answer();
         if self.has_other_calendar(from) {
             return;
+        }
+        if standing.round == UNASKED && !standing.fit {
+            return self.resigned(now.instant, from);
         }
         answer.fit &= !self.seals_the_future(Now { instant: now.instant, wall: answer.wall });
         let Some(round) = &mut self.round else { return };
@@ -101,7 +108,7 @@ impl Issuance {
         let field = (self.rules.field)(self);
         let holder =
             self.spine.fold().lease.as_ref().map(|lease| &lease.holder).or(Some(&self.config.issuer));
-        let left = holder.filter(|_| self.has_holder_left(now.instant));
+        let left = holder.filter(|_| self.has_holder_departed(now.instant));
         let asked = field.ranked().chain(holder).filter(|id| **id != self.me && Some(*id) != left);
         let asked: BTreeSet<NodeId> = asked.cloned().collect();
         let number = self.next_round;
@@ -202,7 +209,7 @@ impl Issuance {
             sealed: self.sealed_at.is_some(),
             unsealed_for: now.instant.since(self.sealed_at.unwrap_or(self.booted_at)),
             silence_max: self.spans.silence,
-            paused: self.paused,
+            paused: self.paused || self.has_retired(),
             disk_works: self.writer.works(now.instant, self.spans.check),
             clock: self.clock(now),
             outvoted: self.is_outvoted(now.instant),
@@ -237,14 +244,7 @@ impl Issuance {
         while let Some(request) =
             self.fence.as_mut().and_then(|fence| fence.claimant.tick(now.instant, intent))
         {
-            for elector in self.electorate.members().clone() {
-                if elector == self.me {
-                    let me = self.me.clone();
-                    self.claimed(now, &me, &request);
-                } else {
-                    self.send(&elector, Message::Claim(request));
-                }
-            }
+            self.send_to_electors(now, request);
         }
         let waivers = self.fence.as_mut().map(|fence| fence.claimant.waivers(now.instant));
         for (to, waiver) in waivers.into_iter().flatten() {
@@ -273,6 +273,16 @@ impl Issuance {
         if matches!(self.decision, Some(Decision::NoMajority { .. })) && held.is_some() {
             self.next_check = now.instant;
             self.poll(now);
+        }
+    }
+
+    pub(super) fn send_to_electors(&mut self, now: Now, request: Request) {
+        for elector in self.electorate.members().clone() {
+            if elector == self.me {
+                self.claimed(now, &elector, &request);
+            } else {
+                self.send(&elector, Message::Claim(request));
+            }
         }
     }
 

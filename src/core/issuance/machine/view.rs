@@ -227,6 +227,9 @@ impl Issuance {
 
     /// With fencing: the epoch that a majority supports it at, at the last handled instant.
     pub fn fenced_at(&self) -> Option<Epoch> {
+        if self.has_retired() {
+            return None;
+        }
         self.fence.as_ref()?.claimant.held(self.at.instant).map(|held| held.epoch)
     }
 
@@ -234,7 +237,7 @@ impl Issuance {
     /// checks that no two nodes could at once. Clocks, the tip and its disk are not considered.
     pub fn could_seal(&self, now: Now) -> bool {
         let view = self.seal_view(now);
-        (self.rules.role)(&view).is_issuer() && view.fence_held && !self.paused
+        (self.rules.role)(&view).is_issuer() && view.fence_held && !view.paused
     }
 
     /// With fencing: until when a majority's promise would let it seal, by its own clock, if its role and its clocks

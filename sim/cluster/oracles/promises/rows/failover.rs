@@ -66,7 +66,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     },
     Promise {
         name: "issuer_hands_over",
-        claim: "After the issuer's goodbye, its successor seals the next window.",
+        claim: "After the issuer is told to stop, its successor seals the next window, however long the stop takes.",
         source: "docs/cluster/issuance.md, Handover",
         needs: Needs::issuance(2..=5, Issuing::Any),
         situation: deploy,
@@ -249,8 +249,8 @@ fn issuer_hands_over(facts: &Facts, host: HostIx) -> Option<Due> {
 
     // The election waits for the answers of candidates that are down.
     let silent = if before.running == facts.all() { Duration::ZERO } else { facts.settings.probe() };
-    let goodbye_at = facts.process(host).goodbye_at?;
-    Some(Due::new(goodbye_at, facts.has_sealed(successors, goodbye_at)).plus(silent))
+    let stopped_at = facts.process(host).stopped_at?;
+    Some(Due::new(stopped_at, facts.has_sealed(successors, stopped_at)).plus(silent))
 }
 
 /// How long a starting node needs to hear every member that is up.

@@ -35,7 +35,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     },
     Promise {
         name: "slow_shutdown_settles",
-        claim: "A node that shuts down settles its sessions for as long as it makes progress, and fails its probes meanwhile.",
+        claim: "A node that shuts down settles its sessions for as long as it makes progress, up to 40 s, and fails its probes meanwhile.",
         source: ORPHANS,
         needs: WHOLE,
         situation: stop_on_a_slow_store,
@@ -125,6 +125,11 @@ fn slow_shutdown_settles(facts: &Facts, host: HostIx) -> Option<Due> {
     let is_steady = client.changed_at.max(client.usable_from) <= stopped_at && !ledger.has_late_requests;
     let is_sound = is_intact(facts) && ledger.is_trusted() && ledger.crashed_at.is_none();
     if !(is_undisturbed && is_answering && is_steady && is_sound) || ledger.has_any_takeover() {
+        return None;
+    }
+
+    // The default of `shutdown_settle_max_ms`.
+    if facts.now.since(stopped_at) >= seconds(40) {
         return None;
     }
 
