@@ -36,7 +36,7 @@ fn released() -> PathBuf {
 
 fn releases() -> Vec<PathBuf> {
     let releases: Vec<_> = entries(&released()).into_iter().filter(|path| path.is_dir()).collect();
-    assert!(releases.len() >= 5, "releases are missing: {releases:?}");
+    assert!(releases.len() >= 6, "releases are missing: {releases:?}");
     releases
 }
 

@@ -60,7 +60,7 @@ fn folders(parent: &Path) -> Vec<PathBuf> {
 
 fn releases() -> Vec<PathBuf> {
     let releases = folders(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released"));
-    assert!(releases.len() >= 5, "releases are missing: {releases:?}");
+    assert!(releases.len() >= 6, "releases are missing: {releases:?}");
     releases
 }
 
