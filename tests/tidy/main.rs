@@ -41,9 +41,9 @@ struct File {
 }
 
 impl File {
-    /// Lines of code with their numbers: no comments, nothing behind a trailing test module.
+    /// Lines of code with their numbers: no comments, and no inline test module. Clippy keeps that at the end of its file.
     fn code(&self) -> impl Iterator<Item = (usize, &str)> {
-        let tests = self.text.find("#[cfg(test)]\nmod ").unwrap_or(self.text.len());
+        let tests = self.text.find("#[cfg(test)]\nmod tests {").unwrap_or(self.text.len());
         let lines = self.text[..tests].lines().enumerate();
         lines.filter(|(_, line)| !line.trim_start().starts_with("//")).map(|(index, line)| (index + 1, line))
     }
@@ -91,6 +91,15 @@ fn is_excepted(rule: &str, path: &str) -> bool {
 #[track_caller]
 fn report(offences: &[String], remedy: &str) {
     assert!(offences.is_empty(), "\n\n{}\n\n{remedy}\n", offences.join("\n"));
+}
+
+#[test]
+fn code_goes_on_after_the_declaration_of_a_test_module() {
+    let text = "#[cfg(test)]\nmod tests;\n// Why.\nuse a::B;\n#[cfg(test)]\nmod tests {\n    use c::D;\n}\n";
+    let file = File { path: String::new(), text: text.to_owned() };
+
+    let code: Vec<_> = file.code().collect();
+    assert_eq!(code, [(1, "#[cfg(test)]"), (2, "mod tests;"), (4, "use a::B;")]);
 }
 
 #[test]

@@ -54,9 +54,8 @@ fn split(path: &str) -> Path {
     path.trim_end_matches("::self").split("::").map(str::to_owned).collect()
 }
 
-fn parse(text: &str) -> Module {
-    let code = text.split("#[cfg(test)]\nmod tests {").next().unwrap_or_default();
-    let mut lines = code.lines().map(str::trim).filter(|line| !line.starts_with("//"));
+fn parse(file: &File) -> Module {
+    let mut lines = file.code().map(|(_, line)| line.trim());
 
     let mut module = Module::default();
     while let Some(line) = lines.next() {
@@ -124,7 +123,7 @@ fn check(package: &Package, files: &[File]) -> (Vec<String>, usize) {
     for file in files {
         let Some(path) = file.path.strip_prefix(package.folder) else { continue };
         let path = path.trim_end_matches(".rs").split('/').filter(|part| !["mod", "lib"].contains(part));
-        modules.insert(path.map(str::to_owned).collect::<Path>(), parse(&file.text));
+        modules.insert(path.map(str::to_owned).collect::<Path>(), parse(file));
     }
 
     let mut order: Vec<Path> = Vec::new();

@@ -7,7 +7,7 @@ use std::time::Duration;
 use firedrill_core::limits::{FAREWELL_FRAMES, FRAME_BYTES_MAX, PUSH_JITTER_PERCENT, SEND_QUEUE_FRAMES};
 use firedrill_core::time::micros;
 
-use super::world::{Host, RATE_RIGHT_PPM};
+use super::host::{Host, RATE_RIGHT_PPM};
 use crate::engine::Fault;
 use crate::scenario::model::{self, HostIx, LinkSpec};
 
