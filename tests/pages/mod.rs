@@ -25,8 +25,8 @@ const SHORTER: &[(&str, &str, &str)] = &[
     ("cargo run --no-default-features -- ", "firedrill ", "the command is built already"),
     ("firedrill fuzz --sabotage all", "firedrill fuzz --sabotage all --help", "takes minutes"),
     (
-        "firedrill fuzz --budget 5min --seed-from-commit",
-        "firedrill fuzz --budget 1s --seed-from-commit",
+        "firedrill fuzz --profile promises --seeds 0..10000",
+        "firedrill fuzz --seeds 0..8 --profile promises",
         "time",
     ),
     (
@@ -42,7 +42,6 @@ const SHORTER: &[(&str, &str, &str)] = &[
     ),
     ("firedrill fuzz --profile", "firedrill fuzz --seeds 0..20 --profile", "time"),
     ("firedrill why", "firedrill why --moments 40 --futures 50", "a busy machine would take fewer"),
-    ("firedrill fuzz --seeds 0..10000", "firedrill fuzz --seeds 0..40", "time"),
 ];
 
 /// What is not run at all: how a command begins, and why.
@@ -129,7 +128,14 @@ fn clone_for(page: &str) -> PathBuf {
     }
     let script = "git init --quiet && git -c user.name=a -c user.email=a@b -c commit.gpgsign=false commit --quiet \
                   --allow-empty -m first";
-    let made = Command::new("sh").args(["-c", script]).current_dir(&folder).env_remove("GIT_DIR").status();
+    // With fixed dates, `--seed-from-commit` plays the same seeds in every run of this test.
+    let dates = ["GIT_AUTHOR_DATE", "GIT_COMMITTER_DATE"].map(|name| (name, "2026-01-01T00:00:00Z"));
+    let made = Command::new("sh")
+        .args(["-c", script])
+        .current_dir(&folder)
+        .env_remove("GIT_DIR")
+        .envs(dates)
+        .status();
     assert!(made.is_ok_and(|status| status.success()), "there is no scratch copy for {page}");
     folder
 }
@@ -266,6 +272,32 @@ fn no_page_speaks_of_a_command_that_this_version_lacks() {
     }
     assert!(seen > 15, "only {seen} commands are named: does the search still work?");
     assert!(lacking.is_empty(), "`firedrill help` lists no such command:\n{}", lacking.join("\n"));
+}
+
+/// Without a file or a profile, `fuzz` tests only gossip. A job that copies such a command stays green whatever happens to the ledger.
+#[test]
+fn a_campaign_for_ci_says_what_it_fuzzes() {
+    let help = ["ci", "seeds", "fuzz", "merge"]
+        .map(|topic| (format!("help {topic}"), commands::printed(&["help", topic])));
+    let pages = pages().into_iter().map(|page| (page.clone(), read(&page)));
+
+    let mut seen = 0;
+    let mut offences = Vec::new();
+    for (place, text) in pages.chain(help) {
+        for line in text.lines().map(str::trim).filter(|line| line.starts_with("firedrill fuzz ")) {
+            let is_for_ci =
+                ["--budget", "--seed-from-commit", "--shard"].iter().any(|flag| line.contains(flag));
+            let has_subject = line.contains(".toml") || line.contains("--profile");
+
+            seen += usize::from(is_for_ci);
+            if is_for_ci && !has_subject {
+                offences.push(format!("{place}: {line}"));
+            }
+        }
+    }
+
+    assert!(seen > 10, "only {seen} campaigns for CI: does the search still work?");
+    assert!(offences.is_empty(), "\n\n{}\n\nAdd a file, or `--profile promises`.", offences.join("\n"));
 }
 
 #[test]

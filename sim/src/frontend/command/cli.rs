@@ -205,8 +205,8 @@ Examples:
   firedrill fuzz drill.toml --budget 10min            as many as fit into ten minutes
   firedrill fuzz drill.toml --seeds 4711              repeat one seed
   firedrill fuzz drill.toml --faults partition,kill   only these faults
-  firedrill fuzz --budget 5min --seed-from-commit     five minutes, with new seeds for every commit
-  firedrill fuzz --seeds 0..100000 --shard 1/4        the first of four equal parts
+  firedrill fuzz drill.toml --seed-from-commit        new seeds for every commit
+  firedrill fuzz drill.toml --shard 1/4               the first of four equal parts
   firedrill fuzz --corpus corpus --until-quiet        until coverage stops growing; saves a corpus
   firedrill fuzz --report campaign.html               with an HTML report
 
@@ -263,10 +263,10 @@ pub(crate) struct FuzzArgs {
 #[derive(Debug, Args)]
 #[command(after_help = "\
 Examples:
-  firedrill fuzz --seeds 0..10000 --shard 1/2 --format json > 1.json    on one machine
-  firedrill fuzz --seeds 0..10000 --shard 2/2 --format json > 2.json    on another
-  firedrill merge 1.json 2.json                                         the result of both
-  firedrill merge 1.json 2.json --format sarif > campaign.sarif         for code scanning
+  firedrill fuzz drill.toml --shard 1/2 --format json > 1.json     on one machine
+  firedrill fuzz drill.toml --shard 2/2 --format json > 2.json     on another
+  firedrill merge 1.json 2.json                                    the result of both
+  firedrill merge 1.json 2.json --format sarif > campaign.sarif    for code scanning
 
 Exit codes are the same as for a single campaign: 0 pass, 1 an invariant failed, 3 did not converge, 4 when nothing failed \
 but a goal was missed, a shard is missing or no drill noticed a sabotage; 2 when the reports are from different campaigns.
