@@ -53,7 +53,7 @@ jobs:
     container:
       image: rust:1-bookworm
       # Orphaned processes have to be reaped, and PostgreSQL needs more shared memory than Docker's default.
-      # The part `ext4` mounts a loop device, and `partition` needs a network namespace.
+      # The part `ext4` mounts a loop device, and `partition` and `readme` need namespaces.
       options: --init --shm-size 1g --privileged
     timeout-minutes: 300
     # One job would not finish all parts in time. The part `tests` takes longest, and has a job of its own.
