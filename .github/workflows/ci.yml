@@ -37,6 +37,9 @@ jobs:
             target
           key: check-${{ runner.os }}-${{ hashFiles('Cargo.lock') }}
           restore-keys: check-${{ runner.os }}-
+      # .ci/declared.py hides programs from tests in a namespace, which Ubuntu denies to ordinary users.
+      - name: Allow user namespaces
+        run: sudo sysctl kernel.apparmor_restrict_unprivileged_userns=0
       - name: Checks
         run: .ci/run
       - name: Drills at their lines

@@ -144,6 +144,7 @@ fn init_does_not_take_mounted_code_for_a_dependency_and_its_drill_says_that_it_c
     assert!(!filled.run(0)["basis"].to_string().contains("no client or check"));
 }
 
+#[tier::needs(busybox)]
 #[test]
 fn init_aims_a_visit_at_the_application_of_a_compose_file() {
     let services = json!({

@@ -170,6 +170,7 @@ print(me, sorted(one.recv(9) for _ in range(1 if me == 'c' else 2)))";
     );
 }
 
+#[tier::needs(python)]
 #[test]
 fn only_timers_for_a_time_on_the_wall_clock_follow_its_steps() {
     let code = "import ctypes, threading

@@ -303,13 +303,13 @@ impl Machine {
     }
 }
 
-#[tier::needs(curl, sqlite3)]
+#[tier::needs(curl, openssl, sqlite3)]
 #[test]
 fn a_node_on_sqlite_is_installed_backed_up_upgraded_rolled_back_and_restored() {
     on_sqlite("operate-handbook-sqlite", true);
 }
 
-#[tier::needs(curl, pg_dump, postgres)]
+#[tier::needs(curl, openssl, pg_dump, postgres)]
 #[tokio::test]
 async fn a_node_on_postgresql_is_installed_backed_up_upgraded_rolled_back_and_restored() {
     on_postgresql("operate_handbook", true).await;
