@@ -1,12 +1,14 @@
 //! The same seed gives the same run, event for event: in one process, on two threads at once, in two processes.
 //!
-//! The digests of all shipped scenarios are kept as a snapshot: a change of behaviour appears as a changed line.
-//! `INSTA_UPDATE=always cargo test --test determinism` plays all of them and writes new ones; the diff is for the
+//! The digests of shipped scenarios are kept as snapshots: a change of behaviour appears as a changed line.
+//! `INSTA_UPDATE=always cargo test --test determinism -- --include-ignored` plays them and writes new ones; the diff is for the
 //! reviewer.
+//!
+//! Absent: `scenarios/long`, and on turmoil most drills that the event engine plays too. Each update would take many minutes longer.
 
 mod common;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use common::Way;
@@ -15,12 +17,24 @@ use common::Way;
 const STORIES: [&str; 4] =
     ["gossip/partition-heal", "gossip/graceful-leave", "gossip/kill-suspicion", "issuance/failover-drill"];
 
+/// Short drills whose digests on turmoil the quick tier checks: one of each subsystem, and one of the whole node.
+const QUICK_ON_TURMOIL: [&str; 4] = [
+    "gossip/partition-heal",
+    "issuance/handover-to-the-last-node",
+    "netting/every-call",
+    "node/shutdown-settles",
+];
+
+fn shipped(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("scenarios/{name}.toml"))
+}
+
 fn digest(path: &Path, way: Way) -> Option<String> {
     way.load(path).map(|scenario| way.run(&scenario).digest)
 }
 
-fn partition_heal() -> std::path::PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios/gossip/partition-heal.toml")
+fn partition_heal() -> PathBuf {
+    shipped("gossip/partition-heal")
 }
 
 #[test]
@@ -60,6 +74,54 @@ fn scenarios_pass_with_their_known_digest() {
             moved.join("\n")
         );
     }
+}
+
+/// Plays these drills on turmoil, where each has to pass. Returns a line with the digest of each.
+fn digests_on_turmoil(files: &[PathBuf]) -> String {
+    let lines = common::in_parallel(files, |path| {
+        // Unlike `Way::run`, the command uses the tick that a file asks for.
+        let output = Command::new(env!("CARGO_BIN_EXE_firedrill"))
+            .arg("run")
+            .arg(path)
+            .args(["--engine", "turmoil", "--format", "json"])
+            .output()
+            .expect("the command starts");
+        assert!(
+            output.status.success(),
+            "see why it fails: firedrill run {} --engine turmoil",
+            path.display()
+        );
+
+        let document: serde_json::Value = serde_json::from_slice(&output.stdout).expect("a document");
+        let digest = document["digest"].as_str().expect("a run has a digest");
+        let name = path.file_stem().unwrap_or_default().to_string_lossy();
+        format!("{name:<44} {digest}")
+    });
+    lines.join("\n")
+}
+
+#[test]
+fn a_few_drills_keep_their_digest_on_turmoil() {
+    insta::assert_snapshot!("turmoil_quick", digests_on_turmoil(&QUICK_ON_TURMOIL.map(shipped)));
+}
+
+#[tier::ci]
+#[test]
+fn every_verb_and_fact_keeps_its_digest_on_turmoil() {
+    insta::assert_snapshot!("turmoil_telling", digests_on_turmoil(&common::telling()));
+}
+
+#[tier::ci]
+#[test]
+fn whole_nodes_keep_their_digest_on_turmoil() {
+    let mut files = common::scenarios_except(&["long"]);
+    files.retain(|path| {
+        let text = std::fs::read_to_string(path).expect("a drill can be read");
+        let drill: toml::Table = text.parse().expect("a drill is TOML");
+        drill.get("engine") == Some(&"turmoil".into())
+    });
+
+    insta::assert_snapshot!("turmoil_nodes", digests_on_turmoil(&files));
 }
 
 #[test]

@@ -35,12 +35,11 @@ fn a_sample_of_scenarios_passes_on_turmoil() {
     assert_pass_on_turmoil(&files);
 }
 
-#[tier::ci]
+/// This takes minutes. In CI, `determinism` plays the telling ones on turmoil.
+#[tier::nightly]
 #[test]
 fn scenarios_pass_on_turmoil() {
-    // Turmoil needs minutes for all of them, which are for the night.
-    let files = if tier::is_nightly!() { common::scenarios() } else { common::telling() };
-    assert_pass_on_turmoil(&files);
+    assert_pass_on_turmoil(&common::scenarios());
 }
 
 fn assert_pass_on_turmoil(files: &[PathBuf]) {

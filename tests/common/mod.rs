@@ -50,13 +50,18 @@ impl Way {
 
 /// Every shipped scenario, sorted, except for those that take minutes (`long`) and those that need turmoil (`node`).
 pub(crate) fn scenarios() -> Vec<PathBuf> {
+    scenarios_except(&["long", "node"])
+}
+
+/// Every shipped scenario outside these folders, sorted.
+pub(crate) fn scenarios_except(skipped: &[&str]) -> Vec<PathBuf> {
     let mut found = Vec::new();
     let mut folders = vec![Path::new(env!("CARGO_MANIFEST_DIR")).join("scenarios")];
     while let Some(folder) = folders.pop() {
         for entry in std::fs::read_dir(folder).expect("scenarios/ can be read") {
             let path = entry.expect("an entry can be read").path();
             let name = path.file_name().expect("an entry has a name").to_string_lossy().into_owned();
-            if name.starts_with('_') || name == "long" || name == "node" {
+            if name.starts_with('_') || skipped.contains(&name.as_str()) {
                 continue;
             }
             if path.is_dir() {
