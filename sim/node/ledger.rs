@@ -1,5 +1,6 @@
 //! One node's access to a simulated ledger. The turmoil engine of `firedrill-drills` uses this module too, and it may change.
 
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::future::{pending, ready};
 
@@ -13,8 +14,8 @@ use firedrill_core::netting::takeover::{EvictionError, Heartbeat, Roster, Snapsh
 use firedrill_core::time::WallTime;
 use firedrill_runtime::node::Transfer;
 use firedrill_runtime::node::backend::{
-    Comparison, CreditTerms, Gate, History, Instance, LedgerBackend, Meter, Position, Query, RequestFailure,
-    StoreState, in_memory,
+    Ballot, Comparison, CreditTerms, Gate, History, Instance, LedgerBackend, LossReport, Meter, Position,
+    Query, RequestFailure, StoreState, in_memory,
 };
 use firedrill_runtime::{Ledger, StoreError, StoreFuture};
 use tokio::time::Instant;
@@ -54,6 +55,21 @@ pub trait Connection: Send + Sync + 'static {
 
     /// As [`LedgerBackend::keep_terms`].
     fn keep_terms(&self, terms: CreditTerms) -> Query<'_, ()>;
+
+    /// As [`LedgerBackend::vote`].
+    fn vote<'a>(&'a self, _ballot: &'a Ballot) -> Query<'a, ()> {
+        unreachable!("a database without a record of activation has no copies")
+    }
+
+    /// As [`LedgerBackend::enrol`].
+    fn enrol<'a>(&'a self, _nodes: &'a BTreeSet<NodeId>) -> Query<'a, ()> {
+        unreachable!("a database without a record of activation has no members")
+    }
+
+    /// As [`LedgerBackend::store_report`].
+    fn store_report(&self, _instance: Instance, _report: LossReport) -> Query<'_, ()> {
+        unreachable!("only a node with a state folder reports a loss")
+    }
 
     /// Whether the node has a state folder with a position.
     fn refuses_losses(&self) -> bool {
@@ -173,6 +189,21 @@ impl<C: Connection> LedgerBackend for SimLedger<C> {
 
     fn examine(&self) -> Query<'_, Option<StoreState>> {
         self.connection.examine(&self.position)
+    }
+
+    fn vote<'a>(&'a self, ballot: &'a Ballot) -> Query<'a, ()> {
+        self.connection.vote(ballot)
+    }
+
+    fn enrol<'a>(&'a self, nodes: &'a BTreeSet<NodeId>) -> Query<'a, ()> {
+        Box::pin(async {
+            self.pass_gate().await?;
+            self.connection.enrol(nodes).await
+        })
+    }
+
+    fn store_report(&self, instance: Instance, report: LossReport) -> Query<'_, ()> {
+        self.connection.store_report(instance, report)
     }
 
     fn evidence_of_another(&self, _: bool, _: bool) -> StoreFuture<'_, Option<String>> {

@@ -81,11 +81,11 @@ struct CommandLine {
     #[arg(conflicts_with_all = ["check", "seal", "remove_future_rows", "check_archive", "reset_rows", "restore_rows", "repair"])]
     move_from: Option<PathBuf>,
 
-    /// Let the nodes use a ledger that lacks transactions recorded in store.state_folder, and exit
+    /// Let the nodes use a ledger that is a copy, or lacks transactions recorded in store.state_folder, and exit
     ///
-    /// Run this after a restore, or after a failover to an asynchronous standby, for one node that has seen the lost transactions.
-    /// It is recorded in the ledger, and so applies to all nodes. Callers then have to repeat the lost payments. With PostgreSQL, the
-    /// nodes may be running. If this node knows of no loss, the command does nothing.
+    /// Run this once after a restore, or when nodes report loss_not_accepted or not_activated. Make sure first that no node uses
+    /// another database. It prints the losses that it gives up, whose payments callers then have to repeat. With PostgreSQL, the
+    /// nodes may be running, and one run covers all that refuse the ledger. If there is nothing to accept, it changes nothing.
     #[arg(long)]
     #[arg(conflicts_with_all = ["check", "seal", "remove_future_rows", "check_archive", "reset_rows", "restore_rows", "repair", "move_from", "trust_unverified"])]
     accept_loss: bool,

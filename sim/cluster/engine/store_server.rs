@@ -287,6 +287,11 @@ impl StoreServer {
         Some(Arc::make_mut(&mut self.ledger))
     }
 
+    /// Whether this host cannot reach the store at all.
+    pub(in crate::engine) fn is_away(&self, host: HostIx) -> bool {
+        self.ways[host.0].spec.state == StoreState::Away
+    }
+
     /// The fault that delays the requests of this host.
     pub(in crate::engine) fn slowed_by(&self, host: HostIx) -> Option<FaultId> {
         let Way { spec, fault } = self.ways[host.0];

@@ -1,5 +1,6 @@
 //! A [`Ledger`] as a node uses it: with its witness, its position file, its inspection and its retention.
 
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::sync::Arc;
 
@@ -11,7 +12,8 @@ use firedrill_core::netting::store::{Accounts, Answer, Line, Post, Request, Unav
 use firedrill_core::netting::takeover::{EvictionError, Heartbeat, Roster, Snapshot};
 use firedrill_runtime::node::Transfer;
 use firedrill_runtime::node::backend::{
-    Comparison, CreditTerms, Gate, History, LedgerBackend, Meter, Position, Query, RequestFailure, StoreState,
+    Ballot, Comparison, CreditTerms, Gate, History, Instance, LedgerBackend, LossReport, Meter, Position,
+    Query, RequestFailure, StoreState,
 };
 use firedrill_runtime::{Clock as _, StoreError, StoreFuture, SystemClock};
 use tokio::sync::{Mutex, OnceCell};
@@ -111,7 +113,17 @@ impl LedgerBackend for Backend {
     }
 
     fn set_evicted(&self, node: NodeId, is_evicted: bool) -> Query<'_, Result<Roster, EvictionError>> {
-        query(self.ledger.set_evicted(node, is_evicted))
+        query(async move {
+            let changed = self.ledger.set_evicted(node, is_evicted).await?;
+            if let Ok(roster) = &changed {
+                self.ledger.position.note_evicted(&roster.evicted);
+            }
+            if let Some(recorder) = &self.recorder {
+                recorder.mark_used();
+                recorder.committed(&self.ledger.position).await;
+            }
+            Ok(changed)
+        })
     }
 
     fn refuses_losses(&self) -> bool {
@@ -142,6 +154,18 @@ impl LedgerBackend for Backend {
             }
             Ok(found)
         })
+    }
+
+    fn vote<'a>(&'a self, ballot: &'a Ballot) -> Query<'a, ()> {
+        query(self.ledger.vote(ballot))
+    }
+
+    fn enrol<'a>(&'a self, nodes: &'a BTreeSet<NodeId>) -> Query<'a, ()> {
+        query(self.ledger.enrol(nodes))
+    }
+
+    fn store_report(&self, instance: Instance, report: LossReport) -> Query<'_, ()> {
+        query(self.ledger.store_report(instance, report))
     }
 
     fn evidence_of_another(&self, has_money: bool, has_failed_over: bool) -> StoreFuture<'_, Option<String>> {

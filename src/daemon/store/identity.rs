@@ -5,7 +5,7 @@
 use std::path::Path;
 
 use firedrill_core::config::{Config, LedgerId, Options, StoreUrl};
-use firedrill_runtime::node::backend::{Acceptances, Writes};
+use firedrill_runtime::node::backend::{Acceptances, LossReport, Writes};
 use firedrill_runtime::{StoreError, refusal};
 use tracing::warn;
 
@@ -25,7 +25,17 @@ pub(super) enum Found {
     Nothing,
     /// Release 0.1.0 gave its ledgers no id.
     Unidentified,
-    Ledger(Recorded, Acceptances),
+    Ledger(FoundLedger),
+}
+
+/// The identity and the position of a stored ledger.
+#[derive(Debug)]
+pub(super) struct FoundLedger {
+    pub(super) id: LedgerId,
+    pub(super) writes: Writes,
+    pub(super) acceptances: Acceptances,
+    /// Whether it is waiting for activation. An earlier format is not, because its migration activates it.
+    pub(super) is_copy: bool,
 }
 
 impl Found {
@@ -39,8 +49,10 @@ impl Found {
         let id = if has_table("sealed") { id_of(sql).await? } else { None };
         let Some(id) = id else { return Ok(Self::Unidentified) };
 
-        let acceptances = if has_table("ledger_acceptances") {
+        let acceptances = if has_table("ledger_losses") {
             ledger::read_acceptances(sql).await?
+        } else if has_table("ledger_acceptances") {
+            ledger::read_accepted(sql).await?
         } else {
             Acceptances::default()
         };
@@ -49,7 +61,8 @@ impl Found {
         } else {
             Writes::default()
         };
-        Ok(Self::Ledger(Recorded { ledger: LedgerId::from_stored(id), writes }, acceptances))
+        let is_copy = has_table("ledger_activation") && ledger::is_copy(sql).await?;
+        Ok(Self::Ledger(FoundLedger { id: LedgerId::from_stored(id), writes, acceptances, is_copy }))
     }
 
     async fn in_file(file: &mut File) -> Result<Self, StoreError> {
@@ -57,7 +70,7 @@ impl Found {
         found.map_err(|why| StoreError(format!("cannot open {}: {why}", file.path().display())))
     }
 
-    async fn in_store(url: &StoreUrl) -> Result<Self, StoreError> {
+    pub(super) async fn in_store(url: &StoreUrl) -> Result<Self, StoreError> {
         match url {
             StoreUrl::Postgres(url) => postgres::identify(url).await,
             StoreUrl::Sqlite(path) if has_database(Path::new(path))? => {
@@ -80,6 +93,8 @@ fn has_database(path: &Path) -> Result<bool, StoreError> {
     })
 }
 
+type FolderCheck = fn(&PositionFile) -> std::io::Result<()>;
+
 /// What the settings and the files of a node say about its ledger.
 #[derive(Debug)]
 pub(super) struct Expected<'a> {
@@ -92,6 +107,19 @@ pub(super) struct Expected<'a> {
 impl<'a> Expected<'a> {
     /// Fails if the node could not honour its options.
     pub(super) fn of(config: &'a Config, options: &Options) -> Result<Self, StoreError> {
+        Self::checked_by(config, options, PositionFile::probe)
+    }
+
+    /// Like [`Expected::of`], but the state folder may be full or read-only.
+    pub(super) fn for_acceptance(config: &'a Config, options: &Options) -> Result<Self, StoreError> {
+        Self::checked_by(config, options, |file| file.path.with_file_name(".").metadata().map(drop))
+    }
+
+    fn checked_by(
+        config: &'a Config,
+        options: &Options,
+        check_folder: FolderCheck,
+    ) -> Result<Self, StoreError> {
         let is_guarded = options.ledger_id.is_some() || options.state_folder.is_some();
         if is_guarded && config.store.url == StoreUrl::Memory {
             return Err(StoreError(
@@ -103,7 +131,7 @@ impl<'a> Expected<'a> {
 
         let file = PositionFile::of(config, options);
         let recorded = match &file {
-            Some(file) if file.location == Location::StateFolder => read_state(file)?,
+            Some(file) if file.location == Location::StateFolder => read_state(file, check_folder)?,
             Some(file) => file.read().unwrap_or_else(|why| {
                 warn!(
                     why = refusal::reading(&file.path, &why),
@@ -121,12 +149,19 @@ impl<'a> Expected<'a> {
         self.file.as_ref().filter(|file| file.location == Location::StateFolder).zip(self.recorded.as_ref())
     }
 
+    /// The same record, as an acceptance would give it up.
+    pub(super) fn own_report(&self) -> Option<LossReport> {
+        let (file, recorded) = self.state()?;
+        let evicted = recorded.served.as_ref().map(|served| served.evicted.clone());
+        Some(LossReport { node: file.node.clone(), writes: recorded.writes.clone(), evicted })
+    }
+
     /// How a store contradicts what is expected, and how an operator overrules that.
     fn mismatch(&self, found: &Found) -> Option<(String, String)> {
         let (id, content) = match found {
             Found::Nothing => (None, "no ledger".to_owned()),
             Found::Unidentified => (None, "a ledger without an id".to_owned()),
-            Found::Ledger(found, _) => (Some(found.ledger), format!("the ledger {}", found.ledger)),
+            Found::Ledger(found) => (Some(found.id), format!("the ledger {}", found.id)),
         };
 
         let (evidence, to_accept) = if let Some(pinned) = self.pinned.filter(|pinned| id != Some(*pinned)) {
@@ -150,7 +185,7 @@ impl<'a> Expected<'a> {
     }
 
     /// Refuses another ledger than the expected one, and a store in which opening would create another.
-    fn check(&self, found: &Found) -> Result<(), StoreError> {
+    pub(super) fn check(&self, found: &Found) -> Result<(), StoreError> {
         let Some((mismatch, to_accept)) = self.mismatch(found) else { return Ok(()) };
 
         Err(StoreError(format!(
@@ -177,8 +212,13 @@ impl<'a> Expected<'a> {
 
     pub(super) fn check_opened(&self, ledger: &Ledger) -> Result<(), StoreError> {
         let identified = |id| {
-            let found = Recorded { ledger: LedgerId::from_stored(id), writes: Writes::default() };
-            Found::Ledger(found, Acceptances::default())
+            let id = LedgerId::from_stored(id);
+            Found::Ledger(FoundLedger {
+                id,
+                writes: Writes::default(),
+                acceptances: Acceptances::default(),
+                is_copy: false,
+            })
         };
         self.check(&ledger.id().map_or(Found::Unidentified, identified))
     }
@@ -200,11 +240,11 @@ impl<'a> Expected<'a> {
 
     /// An SQLite file may only lack its `-wal`, which would no longer fit after the first write. So nothing may write to it.
     pub(super) fn check_position(&self, found: &Found) -> Result<(), StoreError> {
-        let (Some((file, recorded)), Found::Ledger(found, acceptances)) = (self.state(), found) else {
+        let (Some((file, recorded)), Found::Ledger(found)) = (self.state(), found) else {
             return Ok(());
         };
-        let lost = acceptances.missing(&recorded.writes, &found.writes);
-        if lost == 0 || file.is_loss_accepted(recorded, found, acceptances) {
+        let lost = found.acceptances.missing(&recorded.writes, &found.writes);
+        if lost == 0 || file.is_loss_accepted(recorded, &found.writes, &found.acceptances) {
             return Ok(());
         }
 
@@ -256,7 +296,7 @@ impl<'a> Expected<'a> {
             report.error(&format!("its ledger is empty, but {evidence}: {ADVICE}"));
         }
 
-        let is_recorded = matches!(found, Found::Ledger(found, _) if self.record_of(found).is_some());
+        let is_recorded = matches!(found, Found::Ledger(found) if self.record_of(found).is_some());
         let is_known = self.pinned.is_some() || self.state().is_some() || is_recorded;
         if !is_known {
             report.unchecked("whether this is the right ledger, because store.ledger_id is not set");
@@ -264,26 +304,21 @@ impl<'a> Expected<'a> {
         Ok(is_known)
     }
 
-    pub(super) fn verify_position(
-        &self,
-        found: &Recorded,
-        acceptances: &Acceptances,
-        may_be_older: bool,
-        report: &mut Report,
-    ) {
+    pub(super) fn verify_position(&self, found: &FoundLedger, may_be_older: bool, report: &mut Report) {
         let Some((file, recorded)) = self.record_of(found) else {
             return report.unchecked(
                 "whether transactions are lost, because this node has recorded no position of this ledger",
             );
         };
 
-        let lost = acceptances.missing(&recorded.writes, &found.writes);
+        let lost = found.acceptances.missing(&recorded.writes, &found.writes);
         if lost == 0 {
             return;
         }
 
         let lacks = format!("it lacks {lost} of the transactions that {} has recorded", file.path.display());
-        let is_accepted = self.state().is_some() && file.is_loss_accepted(recorded, found, acceptances);
+        let is_accepted =
+            self.state().is_some() && file.is_loss_accepted(recorded, &found.writes, &found.acceptances);
         if may_be_older || is_accepted {
             report.fact(format!("note: {lacks}"));
         } else {
@@ -293,14 +328,14 @@ impl<'a> Expected<'a> {
         }
     }
 
-    fn record_of(&self, found: &Recorded) -> Option<(&PositionFile, &Recorded)> {
-        self.file.as_ref().zip(self.recorded.as_ref().filter(|recorded| recorded.ledger == found.ledger))
+    fn record_of(&self, found: &FoundLedger) -> Option<(&PositionFile, &Recorded)> {
+        self.file.as_ref().zip(self.recorded.as_ref().filter(|recorded| recorded.ledger == found.id))
     }
 }
 
 /// The folder is never created, because a missing one may be a volume that is not mounted.
-fn read_state(file: &PositionFile) -> Result<Option<Recorded>, StoreError> {
-    file.probe().map_err(|why| {
+fn read_state(file: &PositionFile, check_folder: FolderCheck) -> Result<Option<Recorded>, StoreError> {
+    check_folder(file).map_err(|why| {
         let why = refusal::writing(&file.path, &why);
         StoreError(format!(
             "store.state_folder: {why}; mount or create that folder, and let the node's user write to it"
@@ -337,56 +372,4 @@ pub async fn check_move_source(file: &Path, config: &Config, options: &Options) 
     // A node that has recorded no position may bring only issuance rows, whatever ledger it is pinned to.
     let expected = Expected::of(&source, options)?;
     if expected.state().is_some() { expected.check_store().await } else { Ok(()) }
-}
-
-/// Lets all nodes go on with a ledger that lacks transactions which this node's `store.state_folder` has recorded.
-///
-/// The decision is recorded in the ledger, whose tables are migrated first. On PostgreSQL the nodes may be running, and then resume
-/// by themselves. The result is a report for the operator.
-///
-/// # Errors
-/// [`StoreError`] if the store cannot be written or has another ledger, or if the folder cannot be used.
-pub async fn accept_loss(config: &Config, options: &Options) -> Result<String, StoreError> {
-    let expected = Expected::of(config, options)?;
-    let Some((file, recorded)) = expected.state() else {
-        return Ok(
-            "there is no loss to accept: store.state_folder is not set, or has no position of this node\n"
-                .to_owned(),
-        );
-    };
-
-    let store = &config.store.url;
-    let found = Found::in_store(store).await?;
-    expected.check(&found)?;
-    let Found::Ledger(found, acceptances) = found else { unreachable!("the store has the recorded ledger") };
-
-    let lost = acceptances.missing(&recorded.writes, &found.writes);
-    if lost == 0 {
-        return Ok(format!(
-            "there is no loss to accept: {store} has every transaction that this node has recorded\n"
-        ));
-    }
-    if acceptances.cover(&file.node, &recorded.writes, &found.writes) {
-        return Ok(format!(
-            "{store} lacks {lost} of the recorded transactions, and that loss is already accepted\n"
-        ));
-    }
-
-    let seals = Seals::of(config.store.secret.as_ref());
-    let ledger = match store {
-        StoreUrl::Postgres(url) => Ledger::sealed_in_postgres(url, seals).await?,
-        StoreUrl::Sqlite(path) => Ledger::on(File::open(Path::new(path), seals).await?).await?,
-        StoreUrl::Memory => unreachable!("a ledger in memory has no state folder"),
-    };
-    expected.check_opened(&ledger)?;
-
-    let accepted = ledger.accept_loss(&file.node, &recorded.writes).await;
-    ledger.close().await;
-    accepted.map_err(|why| {
-        StoreError(format!("cannot record the acceptance in {store}: {why}; run the command again"))
-    })?;
-    Ok(format!(
-        "{store} lacks {lost} of the recorded transactions, and no node refuses it for that any more. Callers have to repeat the lost \
-         payments\n"
-    ))
 }

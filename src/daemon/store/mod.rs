@@ -6,6 +6,7 @@
 //!
 //! The constructors here know no configuration, so they skip `store.secret` and the guards of a node. A service calls [`open`](crate::open).
 
+mod accept_loss;
 mod adopt;
 mod backend;
 mod backup;
@@ -40,9 +41,10 @@ use firedrill_runtime::{Clock as _, MemoryStore, Store, StoreError, SystemClock}
 use sqlx::SqlSafeStr as _;
 use sqlx::migrate::{MigrateError, Migration, MigrationType, Migrator};
 
+pub use accept_loss::accept_loss;
 use backend::Backend;
 use identity::Expected;
-pub use identity::{accept_loss, check_identity, check_move_source, check_options};
+pub use identity::{check_identity, check_move_source, check_options};
 pub use ledger::{Inspector, Ledger, LedgerError, Record};
 pub use moving::move_from;
 pub use offline::{repair, repair_trusting_unverified, seal};

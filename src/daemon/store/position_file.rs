@@ -7,12 +7,14 @@
 //!
 //! Spec: docs/cluster/recovery.md, An older ledger.
 
+use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
 use firedrill_core::config::{Config, LedgerId, Options, StoreUrl};
-use firedrill_runtime::node::backend::{AcceptanceId, Acceptances, Writes};
+use firedrill_core::id::NodeId;
+use firedrill_runtime::node::backend::{AcceptanceId, Acceptances, Activation, Served, Site, Writes};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::{Deserialize, Serialize};
 
@@ -30,6 +32,29 @@ struct Header {
     /// Absent before the first acceptance. Release 0.1.4 ignores it, and so can read the file after a rollback.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     acceptance: Option<u64>,
+    /// Absent on SQLite. Releases up to 0.1.5 ignore it too.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    served: Option<StoredServed>,
+}
+
+/// The stored form of [`Served`].
+#[derive(Serialize, Deserialize)]
+struct StoredServed {
+    site: u64,
+    members: BTreeSet<NodeId>,
+    evicted: BTreeSet<NodeId>,
+}
+
+impl From<Served> for StoredServed {
+    fn from(Served { activation, evicted }: Served) -> Self {
+        Self { site: activation.site.0, members: activation.members, evicted }
+    }
+}
+
+impl From<StoredServed> for Served {
+    fn from(StoredServed { site, members, evicted }: StoredServed) -> Self {
+        Self { activation: Activation { site: Site(site), members }, evicted }
+    }
 }
 
 /// The content of a position file.
@@ -37,6 +62,7 @@ struct Header {
 pub(super) struct Recorded {
     pub(super) ledger: LedgerId,
     pub(super) writes: Writes,
+    pub(super) served: Option<Served>,
 }
 
 impl Recorded {
@@ -63,7 +89,7 @@ impl Recorded {
         for (node, slot, count) in lines.filter_map(|line| serde_json::from_slice(line).ok()) {
             writes.raise((node, slot), count);
         }
-        Some(Self { ledger: header.ledger_id.parse().ok()?, writes })
+        Some(Self { ledger: header.ledger_id.parse().ok()?, writes, served: header.served.map(Served::from) })
     }
 
     fn text(&self) -> io::Result<String> {
@@ -73,6 +99,7 @@ impl Recorded {
             ledger_id: self.ledger.to_string(),
             reported_total: self.writes.reported_total,
             acceptance: (acceptance != 0).then_some(acceptance),
+            served: self.served.clone().map(StoredServed::from),
         })?;
         Ok(format!("{header}\n{}", self.lines_since(&Writes::default())))
     }
@@ -149,15 +176,15 @@ impl PositionFile {
         fs::remove_file(probe)
     }
 
-    /// Whether an operator has accepted that the `found` ledger lacks `recorded` transactions.
+    /// Whether an operator has accepted that the recorded ledger, with the `found` writes, lacks `recorded` transactions.
     pub(super) fn is_loss_accepted(
         &self,
         recorded: &Recorded,
-        found: &Recorded,
+        found: &Writes,
         acceptances: &Acceptances,
     ) -> bool {
         debug_assert_eq!(self.location, Location::StateFolder, "no other file refuses a ledger");
-        acceptances.cover(&self.node, &recorded.writes, &found.writes) || self.has_consent_to(found)
+        acceptances.cover(&self.node, &recorded.writes, found) || self.has_consent_to(recorded.ledger, found)
     }
 
     /// Where `--accept-loss` of release 0.1.4 wrote the position from which this node may go on, once.
@@ -166,11 +193,9 @@ impl PositionFile {
     }
 
     /// Whether that file covers this ledger. An older one stays refused.
-    pub(super) fn has_consent_to(&self, found: &Recorded) -> bool {
+    pub(super) fn has_consent_to(&self, ledger: LedgerId, found: &Writes) -> bool {
         let consent = Recorded::read(&self.consent()).ok().flatten();
-        consent.is_some_and(|consent| {
-            consent.ledger == found.ledger && consent.writes.missing_from(&found.writes) == 0
-        })
+        consent.is_some_and(|consent| consent.ledger == ledger && consent.writes.missing_from(found) == 0)
     }
 }
 
@@ -179,7 +204,7 @@ impl PositionFile {
 pub(super) struct PositionWriter {
     file: PositionFile,
     /// What the file has. None at the start and after an error, when its last line may be torn.
-    saved: Option<Writes>,
+    saved: Option<Recorded>,
     appended_bytes: usize,
     is_synced: bool,
 }
@@ -192,15 +217,16 @@ impl PositionWriter {
     /// Records a position, so that it survives a crash of the process.
     pub(super) fn write(&mut self, position: Recorded) -> io::Result<()> {
         // After a loss, the higher counts have to go.
-        let earlier = self.saved.take().filter(|saved| saved.missing_from(&position.writes) == 0);
+        let earlier = self.saved.take().filter(|saved| saved.writes.missing_from(&position.writes) == 0);
 
         if let Some(earlier) = earlier
-            && earlier.reported_total == position.writes.reported_total
-            && earlier.acceptance == position.writes.acceptance
+            && earlier.writes.reported_total == position.writes.reported_total
+            && earlier.writes.acceptance == position.writes.acceptance
+            && earlier.served == position.served
             && self.appended_bytes < APPENDED_BYTES_MAX
             && let Ok(mut file) = File::options().append(true).open(&self.file.path)
         {
-            let lines = position.lines_since(&earlier);
+            let lines = position.lines_since(&earlier.writes);
             file.write_all(lines.as_bytes())?;
             self.appended_bytes += lines.len();
             self.is_synced &= lines.is_empty();
@@ -210,7 +236,7 @@ impl PositionWriter {
             self.is_synced = true;
         }
 
-        self.saved = Some(position.writes);
+        self.saved = Some(position);
         Ok(())
     }
 
@@ -243,6 +269,7 @@ mod tests {
             let mut position = Recorded {
                 ledger: LedgerId::from_stored(rng.u64().cast_signed()),
                 writes: Writes::default(),
+                served: None,
             };
             position.writes.raise(("a \"\n".to_owned(), 0), 1);
             let synced = position.clone();
@@ -274,5 +301,9 @@ mod tests {
 
         let accepted = text.replace(":4}", ":4,\"acceptance\":9}");
         assert_eq!(Recorded::parse(accepted.as_bytes()).unwrap().text().unwrap(), accepted);
+
+        let served =
+            text.replace(":4}", ":4,\"served\":{\"site\":3,\"members\":[\"a\",\"b\"],\"evicted\":[\"b\"]}}");
+        assert_eq!(Recorded::parse(served.as_bytes()).unwrap().text().unwrap(), served);
     }
 }

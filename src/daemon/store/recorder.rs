@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU32, Ordering};
 use std::time::Duration;
 
 use firedrill_core::config::LedgerId;
-use firedrill_runtime::node::backend::{Comparison, Position};
+use firedrill_runtime::node::backend::{Comparison, Known, Position};
 use firedrill_runtime::{StoreError, refusal};
 use tokio::sync::Mutex;
 use tokio::task::spawn_blocking;
@@ -42,7 +42,9 @@ impl Recorder {
         let recorded = recorded.filter(|recorded| recorded.ledger == ledger);
         let is_used = AtomicBool::new(recorded.is_some());
         if let Some(recorded) = recorded {
-            position.known().writes = recorded.writes;
+            let mut known = position.known();
+            known.writes = recorded.writes;
+            known.served = recorded.served;
         } else if file.location == Location::StateFolder {
             warn!(
                 file = %file.path.display(),
@@ -55,7 +57,7 @@ impl Recorder {
         Self { ledger, file, writer, is_used, timeouts: AtomicU32::new(0) }
     }
 
-    /// The ledger has money, or has accepted a movement.
+    /// The ledger has money, or has accepted a movement or an eviction.
     pub(super) fn mark_used(&self) {
         self.is_used.store(true, Ordering::Relaxed);
     }
@@ -91,7 +93,8 @@ impl Recorder {
 
         // The position is read under the lock, so that an older one never overwrites a newer one.
         let mut writer = Arc::clone(&self.writer).lock_owned().await;
-        let recorded = Recorded { ledger: self.ledger, writes: position.known().writes.clone() };
+        let Known { writes, served, .. } = position.known().clone();
+        let recorded = Recorded { ledger: self.ledger, writes, served };
         spawn_blocking(move || write(&mut writer, recorded)).await?
     }
 
@@ -102,12 +105,12 @@ impl Recorder {
 
     pub(super) async fn is_loss_accepted(&self, comparison: &Comparison) -> bool {
         let file = self.file.clone();
-        let found = Recorded { ledger: self.ledger, writes: comparison.found.clone() };
-        let Comparison { acceptances, is_excused, .. } = comparison.clone();
+        let ledger = self.ledger;
+        let Comparison { found, acceptances, is_excused, .. } = comparison.clone();
 
         let is_accepted = move || match file.read() {
             Ok(Some(recorded)) if is_excused => file.is_loss_accepted(&recorded, &found, &acceptances),
-            Ok(_) | Err(_) => is_excused || file.has_consent_to(&found),
+            Ok(_) | Err(_) => is_excused || file.has_consent_to(ledger, &found),
         };
         spawn_blocking(is_accepted).await.unwrap_or(false)
     }

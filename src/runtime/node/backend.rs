@@ -1,5 +1,6 @@
 //! What a [`Node`](super::Node) needs from its stores. This serves `firedrill-daemon` and `firedrill-sim-node`, and may change.
 
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
@@ -19,9 +20,10 @@ pub use super::meter::{Forwarded, Meter, Operation};
 pub use super::reachability::Reachability;
 pub use super::takeover::takeover_timeout;
 use super::transfers::Transfer;
-pub use super::verify::acceptance::{Acceptance, AcceptanceId, Acceptances};
+pub use super::verify::acceptance::{Acceptance, AcceptanceId, Acceptances, LossReport};
+pub use super::verify::activation::{Activation, Ballot, Site};
 pub use super::verify::gate::Gate;
-pub use super::verify::position::{Comparison, Known, Position, Slot, Writes};
+pub use super::verify::position::{Comparison, Known, Position, Served, Slot, Writes};
 pub use super::verify::settings::{CreditTerms, Setting, amount, capacity, minor_unit, supply};
 pub use crate::cluster::random_seed;
 use crate::store::{Ledger, Store, StoreError, StoreFuture};
@@ -44,7 +46,8 @@ pub struct Stores {
     pub shutdown_settle_max: Option<Duration>,
 }
 
-/// A ledger that a node can verify. Every transaction except [`examine`](Self::examine) has to pass its [`Gate`].
+/// A ledger that a node can verify. Every transaction has to pass its [`Gate`], except those of [`examine`](Self::examine),
+/// [`vote`](Self::vote) and [`store_report`](Self::store_report).
 pub trait LedgerBackend: Ledger {
     /// The id that was drawn for its database; none in memory.
     fn id(&self) -> Option<i64>;
@@ -84,6 +87,15 @@ pub trait LedgerBackend: Ledger {
 
     /// The state of the store; none if it now holds another ledger, or none at all.
     fn examine(&self) -> Query<'_, Option<StoreState>>;
+
+    /// Votes until the future is dropped, or until the ballot is carried and the copy is activated. Only a shared ledger has copies.
+    fn vote<'a>(&'a self, ballot: &'a Ballot) -> Query<'a, ()>;
+
+    /// Records these nodes as members of a shared ledger.
+    fn enrol<'a>(&'a self, nodes: &'a BTreeSet<NodeId>) -> Query<'a, ()>;
+
+    /// Records in this instance of a shared ledger what a node that refuses it has seen.
+    fn store_report(&self, instance: Instance, report: LossReport) -> Query<'_, ()>;
 
     /// Evidence from outside the database that another ledger had the money, and what to do about it.
     fn evidence_of_another(&self, has_money: bool, has_failed_over: bool) -> StoreFuture<'_, Option<String>>;
@@ -163,6 +175,18 @@ pub struct StoreState {
     pub writes: Comparison,
     /// Whether it has any account.
     pub has_money: bool,
+    /// None for a ledger that nodes cannot share.
+    pub activation: Option<Activation>,
+    /// Whether it is at another site than the one at which it was activated.
+    pub is_copy: bool,
+    /// The nodes that an operator keeps off the list of take-over.
+    pub evicted: BTreeSet<NodeId>,
+}
+
+impl StoreState {
+    pub(crate) fn members(&self) -> Option<&BTreeSet<NodeId>> {
+        self.activation.as_ref().map(|activation| &activation.members)
+    }
 }
 
 /// One set of tables on one run of one server. Any copy has another, and so has the same database after a restart of its server.

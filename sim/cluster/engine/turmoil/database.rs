@@ -5,8 +5,11 @@
 //!
 //! A database that lacks nothing shares the tables of the original, under another identity. The model checks that nodes never use both.
 
+use std::collections::BTreeSet;
 use std::future::{pending, ready};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use firedrill_core::id::NodeId;
 use firedrill_core::netting::machine::ANSWER_PATIENCE;
@@ -15,9 +18,10 @@ use firedrill_core::netting::store::{Answer, Request, Unavailable};
 use firedrill_core::netting::takeover::{EvictionError, Heartbeat, Roster, Setup, Snapshot};
 use firedrill_core::time::WallTime;
 use firedrill_runtime::node::backend::{
-    AcceptanceId, Acceptances, CreditTerms, Instance, Lineage, Position, Query, RequestFailure, StoreState,
-    Writes,
+    AcceptanceId, Acceptances, Activation, Ballot, CreditTerms, Instance, Lineage, LossReport, Position,
+    Query, RequestFailure, StoreState, Writes,
 };
+use firedrill_runtime::task::sleep;
 use firedrill_runtime::{StoreError, StoreFuture};
 use firedrill_sim_node::ledger::Connection;
 use firedrill_world::{HostIx, Instant, Service as _};
@@ -27,6 +31,9 @@ use super::fabric::{Fabric, Lookups, State};
 use super::record::{Record, What};
 use crate::engine::store_server::{HeartbeatArrival, StoreServer, Ticket};
 use crate::engine::{Database, ExtraFault};
+
+/// The time between two counts of the votes for a copy, as in the daemon.
+const COUNT_PAUSE: Duration = Duration::from_millis(100);
 
 fn increment(writes: &mut Writes, slot: SlotName) -> u64 {
     let count = writes.slots.entry(slot).or_default();
@@ -108,24 +115,28 @@ impl State {
         let roster = self.server().roster().clone();
         let writes = self.databases.writes.clone();
         let acceptances = self.databases.acceptances.clone();
-        self.databases.backup = Some(WrongDatabase { ledger, roster, writes, acceptances });
+        let members = self.databases.members.clone();
+        self.databases.backup = Some(WrongDatabase { ledger, roster, writes, acceptances, members });
+        self.databases.activations.back_up();
     }
 
     /// Does what `--accept-loss` does, if this host's operator accepts the losses of the cluster's ledger.
     fn accept_loss(&mut self, host: HostIx) {
         let place = &self.hosts[host.0];
-        let Some(StateFolder { position: Some(recorded), accepts_losses: true }) = &place.state_folder else {
+        let Some(StateFolder { position, accepts_losses: true, .. }) = &place.state_folder else { return };
+        if !place.database.is_current() {
             return;
-        };
+        }
+
+        let node = place.config.cluster.node_id.as_ref().map(NodeId::to_string).unwrap_or_default();
+        let own = position.clone().map(|writes| LossReport { node, writes, evicted: None });
 
         let Databases { writes, acceptances, .. } = &mut self.databases;
-        let node = host.0.to_string();
-        let is_needed =
-            acceptances.missing(recorded, writes) > 0 && !acceptances.cover(&node, recorded, writes);
-        if is_needed && place.database.is_current() {
-            writes.acceptance = AcceptanceId(acceptances.latest().0 + 1);
-            let acceptance = acceptances.next(writes.acceptance, &node, recorded, writes);
-            acceptances.0.push(acceptance);
+        let id = AcceptanceId(acceptances.latest().0 + 1);
+        if let Some(acceptance) = acceptances.next(id, own.as_ref(), writes) {
+            writes.acceptance = id;
+            acceptances.accepted.push(acceptance);
+            acceptances.reported.clear();
         }
     }
 
@@ -287,10 +298,12 @@ impl Route {
         let now = state.at_store();
         let wall = state.server().wall(now);
         let instance = state.instance(self.database);
+        let activation = state.activation(self.database);
+        let is_copy = state.databases.activations.is_copy(self.database);
 
         if let Some(WrongDatabase { ledger, writes, acceptances, .. }) = state.databases.wrong(self.database)
         {
-            return Ok(query(Tables { ledger, writes, acceptances, wall, instance }));
+            return Ok(query(Tables { ledger, writes, acceptances, activation, is_copy, wall, instance }));
         }
 
         let State { server, faults, databases, .. } = state;
@@ -298,7 +311,8 @@ impl Route {
             .as_mut()
             .and_then(|server| server.query(now, self.host, is_write, &mut |fault| faults.mark(fault)));
         let Databases { writes, acceptances, .. } = databases;
-        Ok(query(Tables { ledger: ledger.ok_or_else(no_answer)?, writes, acceptances, wall, instance }))
+        let ledger = ledger.ok_or_else(no_answer)?;
+        Ok(query(Tables { ledger, writes, acceptances, activation, is_copy, wall, instance }))
     }
 
     async fn query<T>(self, is_write: bool, query: impl FnOnce(Tables<'_>) -> T) -> Result<T, StoreError> {
@@ -325,7 +339,9 @@ impl Route {
 struct Tables<'a> {
     ledger: &'a mut LedgerState,
     pub(super) writes: &'a Writes,
-    acceptances: &'a Acceptances,
+    acceptances: &'a mut Acceptances,
+    activation: Activation,
+    is_copy: bool,
     wall: WallTime,
     instance: Instance,
 }
@@ -421,17 +437,27 @@ impl Connection for HostConnection {
         let database = route.database;
         let is_starting = self.is_starting.swap(false, Ordering::Relaxed);
         if is_starting && self.is_of_cluster() {
+            let served = self.fabric.lock().hosts[self.host.0]
+                .state_folder
+                .as_ref()
+                .map(|folder| folder.served.clone());
+            position.known().served = served.flatten();
             position.known().writes = self.saved_position().unwrap_or_default();
         }
 
-        self.fabric.lock().accept_loss(self.host);
         let known = position.known().clone();
+        self.fabric.lock().accept_loss(self.host);
+        self.fabric.lock().activate_for(self.host, known.served.as_ref());
         let examine = move |tables: Tables<'_>| {
             (ledger_id(database) == self.ledger_id).then(|| StoreState {
                 instance: tables.instance,
                 lineage: lineage(database),
                 writes: known.compare(tables.writes.clone(), tables.acceptances.clone()),
                 has_money: !tables.ledger.balances.is_empty(),
+                activation: Some(tables.activation),
+                is_copy: tables.is_copy,
+                // The verb `evict` does not go through a node, and so is no transaction that nodes could miss.
+                evicted: BTreeSet::new(),
             })
         };
 
@@ -442,6 +468,41 @@ impl Connection for HostConnection {
         Box::pin(route.query(false, examine))
     }
 
+    fn vote<'a>(&'a self, ballot: &'a Ballot) -> Query<'a, ()> {
+        Box::pin(async move {
+            let session = Arc::new(());
+            loop {
+                let route = self.route();
+                let database = route.database;
+                if route.query(true, |tables| tables.instance).await? != ballot.instance {
+                    return Err(no_answer());
+                }
+                if self.fabric.lock().databases.activations.vote(database, ballot, &session) {
+                    return Ok(());
+                }
+                sleep(COUNT_PAUSE).await;
+            }
+        })
+    }
+
+    fn enrol<'a>(&'a self, nodes: &'a BTreeSet<NodeId>) -> Query<'a, ()> {
+        Box::pin(async move {
+            let route = self.route();
+            let database = route.database;
+            route.query(true, |_| ()).await?;
+            self.fabric.lock().members(database).extend(nodes.iter().cloned());
+            Ok(())
+        })
+    }
+
+    fn store_report(&self, instance: Instance, report: LossReport) -> Query<'_, ()> {
+        Box::pin(self.route().query(true, move |tables| {
+            if tables.instance == instance {
+                tables.acceptances.reported.push(report);
+            }
+        }))
+    }
+
     fn refuses_losses(&self) -> bool {
         self.fabric.lock().hosts[self.host.0].state_folder.is_some()
     }
@@ -450,7 +511,9 @@ impl Connection for HostConnection {
         if let Some(folder) = &mut self.fabric.lock().hosts[self.host.0].state_folder
             && self.is_of_cluster()
         {
-            folder.position = Some(position.known().writes.clone());
+            let known = position.known();
+            folder.position = Some(known.writes.clone());
+            folder.served.clone_from(&known.served);
         }
     }
 

@@ -1,11 +1,15 @@
 //! The databases that a store URL can lead to, and the state folders of nodes.
 
+use std::collections::BTreeSet;
+
+use firedrill_core::id::NodeId;
 use firedrill_core::netting::store::Request;
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::netting::takeover::Roster;
-use firedrill_runtime::node::backend::{Acceptances, Writes};
+use firedrill_runtime::node::backend::{Acceptances, Served, Writes};
 use firedrill_world::{HostIx, Instant};
 
+use super::activation::Activations;
 use crate::engine::Database;
 use crate::engine::store_server::Ticket;
 
@@ -17,6 +21,8 @@ pub(super) type SlotName = (String, i64);
 pub(super) struct Databases {
     pub(super) writes: Writes,
     pub(super) acceptances: Acceptances,
+    pub(super) members: BTreeSet<NodeId>,
+    pub(super) activations: Activations,
     /// The slots of the original's counted transactions, in commit order.
     pub(super) log: Vec<SlotName>,
     pub(super) backup: Option<WrongDatabase>,
@@ -31,6 +37,7 @@ pub(super) struct WrongDatabase {
     pub(super) roster: Roster,
     pub(super) writes: Writes,
     pub(super) acceptances: Acceptances,
+    pub(super) members: BTreeSet<NodeId>,
 }
 
 /// What a host keeps outside of its database.
@@ -38,6 +45,7 @@ pub(super) struct WrongDatabase {
 pub(super) struct StateFolder {
     /// The transactions of the cluster's ledger that it knows of; none until it has served that ledger.
     pub(super) position: Option<Writes>,
+    pub(super) served: Option<Served>,
     /// Whether an operator runs `--accept-loss` for this host whenever it finds a loss.
     pub(super) accepts_losses: bool,
 }

@@ -37,6 +37,7 @@
 //! Panics: a panic in a host leaves [`super::Engine::run_until`] as a panic, with its own message; so does one in
 //! any task that the host spawned. A host that cannot start does the same.
 
+mod activation;
 mod clients;
 mod database;
 mod database_state;

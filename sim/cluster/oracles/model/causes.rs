@@ -120,6 +120,8 @@ pub(super) struct Causes {
     pub(super) unwitnessed_failover: Period,
     /// Some node uses another database that can hold money, so all nodes may have to stop.
     disputed: Period,
+    /// Some node has moved to a copy that the nodes may be unable to activate, and the operator does not step in.
+    unactivated: Period,
     /// The original, and the databases that have taken payments since, each with the time of its first.
     pub(super) written: Vec<(Database, Instant)>,
     /// Sessions whose journal may have been altered, and the keys of the movements in question.
@@ -163,6 +165,14 @@ impl Causes {
             self.disputed.set(at, true);
         }
         self.disputed.set(at, is_disputed || is_moving);
+        self.look_for_operator(at);
+    }
+
+    fn look_for_operator(&mut self, at: Instant) {
+        let has_moved =
+            self.hosts.iter().any(|host| matches!(host.database, Database::Copy | Database::Standby));
+        let is_refused = self.hosts.iter().any(|host| host.refuses_losses);
+        self.unactivated.set(at, has_moved && is_refused);
     }
 
     pub(super) fn set_state_folder(&mut self, at: Instant, host: HostIx, accepts_losses: bool) {
@@ -171,7 +181,9 @@ impl Causes {
         causes.refuses_losses = !accepts_losses;
         causes.may_refuse.set(at, !accepts_losses && self.rolled_back_at.is_some());
 
-        // An acceptance is recorded in the ledger, and so applies to every node.
+        self.look_for_operator(at);
+
+        // An acceptance is recorded in the ledger, and so applies to every node that has reported its loss there.
         if accepts_losses {
             self.hosts.iter_mut().for_each(|causes| causes.lose_position(at));
         }
@@ -259,9 +271,16 @@ impl Causes {
     ) -> bool {
         let own = &self.hosts[host.0];
         let margin = margin + world.host(host).true_time(AFTERMATH);
-        if [own.impaired, own.paused, own.wrong_store, own.may_refuse, self.unwitnessed_failover]
-            .iter()
-            .any(|period| period.overlaps(from, margin))
+        if [
+            own.impaired,
+            own.paused,
+            own.wrong_store,
+            own.may_refuse,
+            self.unwitnessed_failover,
+            self.unactivated,
+        ]
+        .iter()
+        .any(|period| period.overlaps(from, margin))
         {
             return true;
         }
@@ -272,13 +291,6 @@ impl Causes {
         if self.disputed.overlaps(from, with_suspicion)
             || self.crashed_at.is_some_and(|at| at.after(with_suspicion) >= from)
         {
-            return true;
-        }
-
-        // With an empty state folder, a node waits for a seed that accepts its connection without answering.
-        let may_be_ignored =
-            || world.secrets().vary() || self.hosts.iter().any(|peer| peer.paused.overlaps(from, margin));
-        if own.has_state_folder && may_be_ignored() {
             return true;
         }
 

@@ -104,8 +104,6 @@ pub(super) struct Facts {
     pub(super) is_uniform: bool,
     pub(super) differs_only_in_rate: bool,
 
-    /// The hosts whose cluster secret is not that of the first host.
-    pub(super) strangers: HostSet,
     /// The windows that were issued before the drill.
     pub(super) issued: u64,
     /// The hosts that run from the start. In a uniform cluster, they are the seeds of all hosts.
@@ -278,7 +276,6 @@ impl Facts {
         let genesis_ms = settings.issuance.as_ref().map_or(0, |issuance| issuance.genesis_ms);
         let earliest_us = hosts.iter().map(|host| host.wall_offset_us).min().unwrap_or_default();
         let is_after_genesis = WALL_AT_START.offset_micros(earliest_us).unix_ms() >= genesis_ms.cast_signed();
-        let has_other_secret = |host: &HostIx| hosts[host.0].config.secret != hosts[0].config.secret;
 
         let rate = |host: &crate::scenario::model::Host| host.issuance.as_ref().map(|issuance| issuance.rate);
         let has_one_rate = hosts.iter().all(|host| rate(host) == rate(&hosts[0]));
@@ -296,7 +293,6 @@ impl Facts {
             is_uniform: is_uniform_but_for_rate && has_one_rate,
             differs_only_in_rate: is_uniform_but_for_rate && !has_one_rate,
 
-            strangers: (0..hosts.len()).map(HostIx).filter(has_other_secret).collect(),
             issued: hosts[0].issued,
             seeds: (0..hosts.len()).map(HostIx).filter(|host| hosts[host.0].from_start).collect(),
             has_seed_names: scenario.seeds_by_name,

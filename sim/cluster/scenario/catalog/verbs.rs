@@ -249,8 +249,9 @@ const NETTING: &[Verb] = &[
         words: "move_store {target}: {leads_to}",
         example: "move_store = { target = \"b\", leads_to = \"copy\" }",
         doc: "Makes the store URL of nodes lead to another database that lacks no transaction, at once and across \
-              restarts. The drill fails if the old database takes a payment after the new one has. Only turmoil \
-              runs this.",
+              restarts. The drill fails if the old database takes a payment after the new one has. If the nodes \
+              cannot activate the new one, the drill does once no node reaches the old one, except while a \
+              `state_folder` lasts. Only turmoil runs this.",
         ends: Some("puts all nodes on the database that took the last payment"),
         ..Verb::PLAIN
     },
@@ -260,7 +261,9 @@ const NETTING: &[Verb] = &[
         example: "state_folder = \"all\"",
         doc: "Gives nodes a `store.state_folder`, so that they refuse a ledger that has lost transactions, even \
               after a restart. Only turmoil runs this.",
-        ends: Some("accepts the losses of `crash_store` for all nodes, like `firedrilld --accept-loss`"),
+        ends: Some(
+            "accepts the losses of `crash_store` that nodes have reported, like `firedrilld --accept-loss`",
+        ),
         ..Verb::PLAIN
     },
     Verb {

@@ -1,16 +1,16 @@
-//! Reads the identity and the position of the store. This is the only transaction that does not pass the gate.
+//! Reads the identity and the position of the store, and begins the other transactions that do not pass the gate.
 
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::time::WallTime;
-use firedrill_runtime::node::backend::{Acceptances, Known, StoreState, Writes};
+use firedrill_runtime::node::backend::{Acceptances, Instance, Known, StoreState, Writes};
 use sqlx::PgConnection;
 
 use super::tables::{self, Job};
-use super::{Kind, Ledger, LedgerError, acceptances, in_time, writes};
+use super::{Kind, Ledger, LedgerError, acceptances, activation, in_time, takeover, writes};
 use crate::store::adopt::id_of;
 use crate::store::columns::{Columns, Done, Failure};
 use crate::store::instance::{Lineage, fingerprint};
-use crate::store::postgres::{Pool, Priority};
+use crate::store::postgres::{Pool, Priority, Transaction};
 use crate::store::sql::Sql;
 use crate::store::table::Db;
 
@@ -43,6 +43,20 @@ impl Ledger {
         }
     }
 
+    /// Begins a transaction that writes to an instance that the node has examined, but does not serve.
+    pub(super) async fn begin_on(&self, instance: Instance) -> Done<Transaction<'_>> {
+        let Kind::Postgres(pool) = &self.kind else {
+            unreachable!("only a shared ledger has several instances")
+        };
+
+        let mut transaction = pool.place(Priority::HealthCheck).await?.begin(BEGIN).await?;
+        if transaction.instance() != instance {
+            return Err(Failure::Refused("the database has changed since it was examined".to_owned()));
+        }
+        transaction.prepare_to_write().await?;
+        Ok(transaction)
+    }
+
     async fn examine_postgres(&self, pool: &Pool, known: Known) -> Done<Option<StoreState>> {
         let mut transaction = pool.place(Priority::HealthCheck).await?.begin(BEGIN).await?;
         let instance = transaction.instance();
@@ -63,10 +77,20 @@ impl Ledger {
         let Examined { has_money, writes, acceptances } =
             tables::carry_out(&mut db, &self.witness, &Examine).await?;
         let lineage = lineage(db.sql).await?;
+        let (activation, is_copy) = activation::read(db.sql).await?;
+        let evicted = takeover::read_evicted(db.sql).await?;
         let writes = known.compare(writes, acceptances);
         transaction.commit().await?;
 
-        Ok(Some(StoreState { instance, lineage, writes, has_money }))
+        Ok(Some(StoreState {
+            instance,
+            lineage,
+            writes,
+            has_money,
+            activation: Some(activation),
+            is_copy,
+            evicted,
+        }))
     }
 }
 

@@ -12,6 +12,7 @@
 //! [`TELL_PAUSE`].
 
 mod acceptances;
+mod activation;
 mod archive;
 mod check;
 mod clock;
@@ -56,7 +57,8 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 use tracing::{error, info, warn};
 
-pub(super) use self::acceptances::read as read_acceptances;
+pub(super) use self::acceptances::{Accepted, read as read_acceptances, read_accepted};
+pub(super) use self::activation::is_copy;
 pub use self::archive::Record;
 use self::archive::{ARCHIVED, FirstLine, Forget, Old};
 use self::check::Progress;

@@ -7,6 +7,7 @@
 //!
 //! Spec: docs/cluster/netting.md, Take-over.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use firedrill_core::id::NodeId;
@@ -121,6 +122,11 @@ struct SetEvicted {
 
 impl Job for SetEvicted {
     type Output = Result<Roster, EvictionError>;
+
+    /// Nobody would notice that a failover has undone it.
+    fn is_counted(&self) -> bool {
+        true
+    }
 
     /// An operator may be evicting a node because of overload.
     fn priority(&self) -> Priority {
@@ -239,9 +245,7 @@ async fn read<S: Sql>(db: &mut Db<'_, S>) -> Done<Roster> {
         roster.nodes.insert(node, presence);
     }
 
-    for row in db.fetch("SELECT node FROM takeover_evictions", Vec::new()).await? {
-        roster.evicted.insert(Columns::of(Some(&row)).name("takeover_evictions.node", NodeId::new)?);
-    }
+    roster.evicted = read_evicted(db.sql).await?;
 
     if roster.list.is_none() {
         for row in db.fetch("SELECT node FROM takeover_opt_outs ORDER BY node", Vec::new()).await? {
@@ -249,6 +253,11 @@ async fn read<S: Sql>(db: &mut Db<'_, S>) -> Done<Roster> {
         }
     }
     Ok(roster)
+}
+
+pub(super) async fn read_evicted<S: Sql>(sql: &mut S) -> Done<BTreeSet<NodeId>> {
+    let rows = sql.fetch("SELECT node FROM takeover_evictions".to_owned(), Vec::new()).await?;
+    rows.iter().map(|row| Columns::of(Some(row)).name("takeover_evictions.node", NodeId::new)).collect()
 }
 
 /// None if the node has no report, or one that this version cannot read. The node itself then writes a new one.

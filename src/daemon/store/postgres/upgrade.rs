@@ -16,7 +16,7 @@ use crate::store::migrator;
 use crate::store::sql::Sql;
 
 /// The tables, by version.
-const MIGRATIONS: [(i64, &str, &str); 9] = [
+const MIGRATIONS: [(i64, &str, &str); 10] = [
     (1, "netting", include_str!("../../migrations/postgres/1_netting.sql")),
     (2, "positions", include_str!("../../migrations/postgres/2_positions.sql")),
     (3, "seals", include_str!("../../migrations/postgres/3_seals.sql")),
@@ -26,6 +26,7 @@ const MIGRATIONS: [(i64, &str, &str); 9] = [
     (7, "takeover_opt_outs", include_str!("../../migrations/postgres/7_takeover_opt_outs.sql")),
     (8, "acceptances", include_str!("../../migrations/postgres/8_acceptances.sql")),
     (9, "reachability", include_str!("../../migrations/postgres/9_reachability.sql")),
+    (10, "activation", include_str!("../../migrations/postgres/10_activation.sql")),
 ];
 /// From this version on, no migration has to keep readers out.
 const READERS_STAY: i64 = 3;

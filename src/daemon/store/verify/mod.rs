@@ -254,23 +254,27 @@ impl<'a> Verifier<'a> {
 
     async fn ledger<S: Sql>(&mut self, db: &mut Db<'_, S>, format: &Format) -> Done<()> {
         let found = Found::read(db.sql).await?;
-        if let Found::Ledger(found, _) = &found {
-            self.report.fact(format!("ledger: {}", found.ledger));
+        if let Found::Ledger(found) = &found {
+            self.report.fact(format!("ledger: {}", found.id));
+            if found.is_copy {
+                self.report
+                    .fact("note: it is a copy, and takes no payments until it is activated".to_owned());
+            }
         }
 
         if let Some(expected) = &self.expected {
             self.has_content |= expected.verify_identity(db.sql, &found, &mut self.report).await?;
         }
 
-        if let Found::Ledger(found, acceptances) = &found
+        if let Found::Ledger(found) = &found
             && format.has("ledger_writes")
         {
             self.report.fact(format!("position: {} transactions", found.writes.total()));
-            for Acceptance { node, position, .. } in &acceptances.0 {
+            for Acceptance { node, position, .. } in &found.acceptances.accepted {
                 self.report.fact(format!("accepted loss: at {position} transactions, for node {node}"));
             }
             if let Some(expected) = &self.expected {
-                expected.verify_position(found, acceptances, self.may_be_older, &mut self.report);
+                expected.verify_position(found, self.may_be_older, &mut self.report);
             }
         } else {
             self.report.unchecked("the position, because this format has none");

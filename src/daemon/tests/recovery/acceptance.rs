@@ -1,12 +1,13 @@
-//! `firedrilld --accept-loss` is recorded once in the ledger, and excuses only the positions from before it.
+//! `firedrilld --accept-loss` is recorded once in the ledger, and excuses only the transactions that it has shown.
 
 use std::fs;
 
 use super::copies::{copy, spend};
 use super::identity::with_state;
 use super::server::Server;
+use super::takeover::{NEVER, shows, with_takeover};
 use super::{Node, balance, block_on, exits, fund, has_fault, says, serves, sql, url_on};
-use crate::support::{Backend, postgres};
+use crate::support::{Backend, Daemon, postgres};
 
 /// The same node on a copy of its store.
 fn on_copy(node: &Node, name: &str) -> Node {
@@ -61,7 +62,8 @@ fn a_node_that_missed_the_restore_needs_no_operator_and_stops_nobody() {
     for (daemon, wallet) in daemons.iter().zip(["wallet:dan", "wallet:eve"]) {
         fund(daemon, wallet, 1);
     }
-    drop(daemons);
+    // A node that stops reads the counts of its peers once more, so the command for node a shows all that b has recorded.
+    daemons.into_iter().for_each(Daemon::stop);
 
     server.fail_over();
     accept(&node_a);
@@ -144,4 +146,71 @@ fn the_position_file_and_the_consent_of_release_0_1_4_keep_their_meaning() {
     refuses(&accepted);
     accept(&accepted);
     serve_once(&accepted);
+}
+
+#[tier::ci]
+#[test]
+fn an_acceptance_does_not_excuse_what_a_node_has_since_committed_on_the_old_primary() {
+    let server = Server::start("acceptance_unseen");
+    let [node_a, node_b] = Node::pair("acceptance-unseen", &server.url()).map(with_state);
+    let a = node_a.start();
+    fund(&a, "wallet:ann", 100);
+    server.make_standby();
+    fund(&a, "wallet:dan", 1);
+    a.stop();
+
+    let promoted = server.serve_copy();
+    exits(node_a.at(&promoted).run(&["--accept-loss"]), 0, &["lacks 1 of", "recorded by: a\n"]);
+    let b = node_b.start();
+    assert_eq!(spend(&b, "wallet:bob"), 200);
+    b.stop();
+
+    let b = node_b.at(&promoted).start();
+    has_fault(&b, "loss_not_accepted");
+    assert_eq!(spend(&b, "wallet:cy"), 503);
+
+    // Node b has reported its loss in the ledger, so the command for node a shows it.
+    exits(node_a.at(&promoted).run(&["--accept-loss"]), 0, &["lacks 2 of", "recorded by: b\n"]);
+    serves(&b);
+}
+
+#[tier::needs(postgres)]
+#[test]
+fn a_loss_that_the_position_file_could_not_record_lasts_through_a_restart_and_can_be_accepted() {
+    let server = Server::start("acceptance_full");
+    let node = with_state(Node::netting("acceptance-full", Some(&server.url())));
+    let file = node.dir.join("state/a.position");
+    let daemon = node.start();
+    fund(&daemon, "wallet:ann", 100);
+    let before_full = fs::read(&file).unwrap();
+
+    server.make_standby();
+    assert_eq!(spend(&daemon, "wallet:bob"), 200);
+    server.fail_over();
+    has_fault(&daemon, "loss_not_accepted");
+    drop(daemon);
+
+    fs::write(&file, &before_full).unwrap();
+    has_fault(&node.start(), "loss_not_accepted");
+
+    fs::write(&file, &before_full).unwrap();
+    exits(node.run(&["--accept-loss"]), 0, &["lacks 1 of"]);
+    assert_eq!(spend(&node.start(), "wallet:cy"), 200);
+}
+
+#[tier::ci]
+#[test]
+fn a_failover_that_undoes_an_eviction_is_a_loss_and_the_acceptance_names_it() {
+    let server = Server::start("acceptance_eviction");
+    let nodes = Node::pair("acceptance-eviction", &server.url());
+    let nodes = nodes.map(|node| with_takeover(&with_state(node), NEVER));
+    let daemons = nodes.each_ref().map(Node::start);
+    shows(&daemons[0], "nodes", &["a", "b"]);
+    fund(&daemons[0], "wallet:ann", 100);
+
+    server.make_standby();
+    assert_eq!(daemons[0].post("/netting/nodes/b/evict").status, 200);
+    server.fail_over();
+    has_fault(&daemons[0], "loss_not_accepted");
+    exits(nodes[1].run(&["--accept-loss"]), 0, &["lacks 1 of", "the eviction of node b is undone"]);
 }

@@ -4,8 +4,9 @@ use std::process::Command;
 
 use serde_json::json;
 
+use super::identity::with_state;
 use super::server::Server;
-use super::{Node, balance, block_on, fund, has_fault, outcome, says, serves, sql};
+use super::{Node, balance, block_on, exits, fund, has_fault, outcome, says, serves, sql};
 use crate::ledger::pay;
 use crate::support::{Daemon, postgres};
 
@@ -33,7 +34,7 @@ pub(super) fn copy(node: &Node, name: &str) -> String {
 #[test]
 fn the_rollout_of_a_complete_copy_pauses_netting_and_loses_nothing() {
     let url = block_on(postgres("copies_whole"));
-    let [node_a, node_b] = Node::pair("copies-whole", &url);
+    let [node_a, node_b] = Node::pair("copies-whole", &url).map(with_state);
     let a = node_a.start();
     let b = node_b.start();
     fund(&a, "wallet:ann", 100);
@@ -87,6 +88,7 @@ fn money_that_was_spent_after_a_copy_was_made_is_not_spent_again() {
     // The documented restore, which gives the payment up on purpose.
     a.stop();
     b.stop();
+    exits(node_a.at(&dump).run(&["--accept-loss"]), 0, &["is now activated"]);
     let [a, b] = [node_a, node_b].map(|node| node.at(&dump).start());
     assert_eq!([spend(&a, "wallet:bob"), spend(&b, "wallet:cy")], [200, 402]);
 }
@@ -242,29 +244,4 @@ fn a_new_node_on_a_complete_copy_stops_nobody_else() {
 
     assert_eq!(spend(&a, "wallet:bob"), 200, "{}", a.log());
     assert_eq!(spend(&d, "wallet:cy"), 503);
-}
-
-#[tier::ci]
-#[test]
-fn a_new_node_whose_seeds_ignore_it_does_not_serve_a_copy() {
-    let url = block_on(postgres("copies_ignored"));
-    let node_a = Node::netting("copies-ignored-a", Some(&url));
-    let a = node_a.start();
-    fund(&a, "wallet:ann", 100);
-    let dump = copy(&node_a, "copies_ignored_dump");
-
-    let node_d = Node::netting("copies-ignored-d", Some(&dump))
-        .with("CLUSTER__NODE_ID", "d")
-        .with("NETTING__NODES", "a,d")
-        .with("CLUSTER__SECRET", "a-mistyped-secret-of-the-cluster")
-        .with("CLUSTER__SEED_PEERS", &a.cluster.to_string())
-        .with("STORE__STATE_FOLDER", ".");
-    let d = node_d.start();
-    has_fault(&d, "seeds_silent");
-    assert_eq!(spend(&d, "wallet:cy"), 503);
-    assert_eq!(d.get("/health/ready").status, 503);
-
-    // A seed that refuses connections is not waited for.
-    a.stop();
-    serves(&d);
 }

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod acceptance;
+mod activation;
 mod advice;
 mod backup;
 mod commits;

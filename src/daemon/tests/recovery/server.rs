@@ -59,10 +59,7 @@ impl Server {
     /// The primary crashes, and the copy takes its address.
     pub(super) fn fail_over(&self) {
         self.run("pg_ctl", &["-D", "primary", "-m", "immediate", "stop"]);
-        self.serve("copy", self.port);
-        if self.dir.join("copy/standby.signal").exists() {
-            self.run("pg_ctl", &["-D", "copy", "promote"]);
-        }
+        self.promote_at(self.port);
     }
 
     /// Restarts the server that has the address, which after a failover is the copy.
@@ -72,11 +69,18 @@ impl Server {
         self.serve(data, self.port);
     }
 
-    /// Starts the copy beside the primary, and returns its URL.
+    /// Starts the copy beside the primary, promotes it if it is a standby, and returns its URL.
     pub(super) fn serve_copy(&self) -> String {
         let port = free_addr().port();
-        self.serve("copy", port);
+        self.promote_at(port);
         url_at(port)
+    }
+
+    fn promote_at(&self, port: u16) {
+        self.serve("copy", port);
+        if self.dir.join("copy/standby.signal").exists() {
+            self.run("pg_ctl", &["-D", "copy", "promote"]);
+        }
     }
 
     fn serve(&self, data: &str, port: u16) {

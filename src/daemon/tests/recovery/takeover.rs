@@ -13,16 +13,16 @@ use crate::ledger::pay;
 use crate::netting::document::Document;
 use crate::support::{Answer, Daemon, free_addr, postgres};
 
-fn with_takeover(node: &Node, timeout_ms: &str) -> Node {
+pub(super) fn with_takeover(node: &Node, timeout_ms: &str) -> Node {
     node.clone()
         .with("NETTING__TAKEOVER_AFTER_MS", timeout_ms)
         .with("NETTING__SWEEP__SETTLE_OLDER_THAN_MS", "120000")
 }
 
 /// No heartbeat times out during a test.
-const NEVER: &str = "600000";
+pub(super) const NEVER: &str = "600000";
 
-fn shows(node: &Daemon, field: &str, names: &[&str]) {
+pub(super) fn shows(node: &Daemon, field: &str, names: &[&str]) {
     patiently(&format!("{field} is {names:?}"), || {
         let health = node.get("/health").json();
         (health["components"]["netting:takeover"]["details"][field] == json!(names)).then_some(())

@@ -8,8 +8,8 @@ pub(crate) enum Fault {
     LedgerBehind,
     LedgerMoved,
     LossNotAccepted,
+    NotActivated,
     PeersDiffer,
-    SeedsSilent,
     IssuerGone,
     CreditsAhead,
     CurrencyExhausted,
@@ -25,8 +25,8 @@ impl Fault {
         Self::LedgerBehind,
         Self::LedgerMoved,
         Self::LossNotAccepted,
+        Self::NotActivated,
         Self::PeersDiffer,
-        Self::SeedsSilent,
         Self::IssuerGone,
         Self::CreditsAhead,
         Self::CurrencyExhausted,
@@ -34,6 +34,9 @@ impl Fault {
         Self::RowsUnwritable,
         Self::PositionUnwritable,
     ];
+
+    /// Causes that earlier releases reported. Their series stay at 0, so that queries and alerts keep working.
+    pub(crate) const RETIRED_CAUSES: [&str; 1] = ["seeds_silent"];
 
     /// Its label in health and metrics.
     pub(crate) const fn cause(self) -> &'static str {
@@ -43,8 +46,8 @@ impl Fault {
             Self::LedgerBehind => "ledger_behind",
             Self::LedgerMoved => "ledger_moved",
             Self::LossNotAccepted => "loss_not_accepted",
+            Self::NotActivated => "not_activated",
             Self::PeersDiffer => "peers_differ",
-            Self::SeedsSilent => "seeds_silent",
             Self::IssuerGone => "issuer_gone",
             Self::CreditsAhead => "credits_ahead",
             Self::CurrencyExhausted => "currency_exhausted",
@@ -68,7 +71,7 @@ impl Fault {
             Self::LedgerBehind => {
                 "the database lacks transactions that the cluster has committed, so it is an outdated copy or another ledger: \
                  let [store] url lead to the original again. To give those transactions up, stop every node, then start them all \
-                 with this url. A node with a state folder then needs `firedrilld --accept-loss`"
+                 with this url, and run `firedrilld --accept-loss`"
             }
             Self::LedgerMoved => {
                 "this SQLite file is an old copy of a ledger that a peer has in a PostgreSQL: name that PostgreSQL in [store] url, \
@@ -87,10 +90,10 @@ impl Fault {
                  followed. Otherwise find out which is the real ledger, and restart the other nodes with its [store] url. Each \
                  database may have payments that the other lacks, which callers then have to repeat"
             }
-            Self::SeedsSilent => {
-                "this node is new to the ledger, and its seeds accept its connections but send no gossip, so it cannot tell whether the \
-                 database is a copy: check the cluster secret, cluster_name and advertise_addr. If those seeds are gone, remove them \
-                 from seed_peers"
+            Self::NotActivated => {
+                "the database is a copy of the ledger or a promoted standby, and other nodes may still use the original: if this is a \
+                 mistake, correct [store] url. During a move, this ends when most nodes have followed, if they have state folders. \
+                 Otherwise make sure that no node uses the original, and run `firedrilld --accept-loss` once to activate this database"
             }
             Self::IssuerGone => {
                 "credits have stopped, because the holder in /lease was renamed or removed, and a node does not take over alone: \

@@ -44,25 +44,35 @@ impl Exchange {
         Self { expected, form: fitting.unwrap_or_default(), ..Self::default() }
     }
 
+    /// Whether other nodes can join without a change of this node's list.
+    pub(super) const fn has_takeover(&self) -> bool {
+        !self.expected.is_empty()
+    }
+
     /// The members that net together with this node, or have a copy of its `ledger`.
-    pub(super) fn peers(&mut self, cluster: &ClusterHandle, ledger: u64) -> Peers {
+    ///
+    /// The view is incomplete without the listed nodes, and without the `awaited` ones.
+    pub(super) fn peers(
+        &mut self,
+        cluster: &ClusterHandle,
+        ledger: u64,
+        awaited: Option<&BTreeSet<NodeId>>,
+    ) -> Peers {
         let mut listed = cluster.netting(|netting| netting.placement().nodes().to_vec()).unwrap_or_default();
         listed.extend_from_slice(&self.expected);
         let members = cluster.members();
 
-        let is_incomplete = listed.iter().any(|node| members.iter().all(|member| member.id != *node));
+        let mut needed = listed.iter().chain(awaited.into_iter().flatten());
+        let is_incomplete = needed.any(|node| members.iter().all(|member| member.id != *node));
         let is_unheard = |addr| members.iter().all(|member| member.addr.socket() != Some(addr));
         let may_dial_back = is_incomplete
             && cluster.dials().iter().any(|dials| dials.failing.is_none() && is_unheard(dials.addr));
 
-        let mut peers = Peers { is_incomplete, may_dial_back, ..Peers::default() };
+        let mut peers = Peers { is_incomplete, may_dial_back, listed, ..Peers::default() };
         for member in members.into_iter().filter(|member| member.id != *cluster.node_id()) {
             if let Some(claim) = claim_in(&member.facts)
-                && (listed.contains(&member.id) || claim.store.ledger == ledger)
+                && (peers.listed.contains(&member.id) || claim.store.ledger == ledger)
             {
-                if !listed.contains(&member.id) {
-                    peers.unlisted.insert(member.id.clone());
-                }
                 peers.claims.insert(member.id, claim);
             }
         }

@@ -4,7 +4,10 @@
 //! uses it only if no peer has announced another, or if a peer serves there already. A store that never held money does not count
 //! against a funded one: its node has to give way.
 //!
-//! Absent: I/O and clocks. A majority is not required, so nodes that cannot hear each other decide alone.
+//! A dump or a promoted replica also has to be [activated](super::activation), which needs no gossip. The claims matter for the stores
+//! that look like an original: another ledger, a snapshot of the disk, and a database that its nodes have left.
+//!
+//! Absent: I/O and clocks.
 //!
 //! Spec: docs/cluster/recovery.md, How a node verifies its store.
 
@@ -12,21 +15,21 @@
 mod tests;
 
 use std::cmp::Ordering;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use firedrill_core::id::NodeId;
 use firedrill_core::limits::REDIAL_MAX;
 use tokio::time::Instant;
 
+use super::PAUSE;
 use super::acceptance::Acceptances;
 use super::claim::{Claim, Stance, Store};
 use super::fault::Fault;
+use super::position::Writes;
 
 /// A peer answers only on a connection of its own. Its last dial may have to time out first, and is followed by a back-off.
 const DIAL_BACK_MAX: Duration = REDIAL_MAX.saturating_add(Duration::from_millis(600));
-/// A peer claims an empty ledger until its next examination, even if it has taken the first deposit.
-const DEPOSIT_SEEN_WITHIN: Duration = super::PAUSE.saturating_mul(2);
 
 /// What a node last read from its store.
 #[derive(Debug, Clone, Copy)]
@@ -38,7 +41,8 @@ pub(super) enum Reading {
     /// It lacks transactions of the `expected` store, and no operator has accepted that.
     Incomplete { expected: Store },
     /// It holds the ledger. `lacks_writes` if this process knows of transactions that are not in it.
-    Found { store: Store, lacks_writes: bool },
+    /// `is_copy` if it has not been activated where it is now.
+    Found { store: Store, lacks_writes: bool, is_copy: bool },
 }
 
 /// The other nodes that should use the same ledger.
@@ -52,10 +56,8 @@ pub(super) struct Peers {
     pub(super) is_incomplete: bool,
     /// Whether one that is out of view may have accepted this node's connection, and so will be heard once it dials back.
     pub(super) may_dial_back: bool,
-    /// Whether this node is new to the ledger and hears nobody, although a seed accepts its connections.
-    pub(super) is_ignored: bool,
-    /// Those with a claim that are in none of this node's lists.
-    pub(super) unlisted: BTreeSet<NodeId>,
+    /// The nodes in this node's lists, whether in view or not.
+    pub(super) listed: Vec<NodeId>,
 }
 
 impl Peers {
@@ -83,10 +85,23 @@ impl Peers {
 pub(super) enum Verdict {
     /// It carries them out. If it has just been admitted, `lost` is how many more transactions a peer had seen than the store has.
     Serve { lost: u64 },
+    /// It would serve this copy once that is activated. It holds them back at first, and answers 503 once that `is_overdue`.
+    Activate { lost: u64, is_overdue: bool },
     /// It holds them back until it knows more.
     Wait,
     /// It answers 503.
     Refuse(Fault),
+}
+
+impl Verdict {
+    /// Why the node answers 503, if it does.
+    pub(super) const fn fault(self) -> Option<Fault> {
+        match self {
+            Self::Refuse(fault) => Some(fault),
+            Self::Activate { is_overdue: true, .. } => Some(Fault::NotActivated),
+            Self::Serve { .. } | Self::Activate { is_overdue: false, .. } | Self::Wait => None,
+        }
+    }
 }
 
 /// The state of one process's verification.
@@ -149,10 +164,10 @@ impl Judge {
         self.acceptances = acceptances;
     }
 
-    /// Whether an operator has given up the history of `other` in favour of `store`.
+    /// Whether an operator has given up the transactions of `other` in favour of `store`.
     fn is_given_up(&self, other: Store, store: Store) -> bool {
-        other.ledger == store.ledger
-            && self.acceptances.excuse(other.acceptance, store.position.saturating_sub(1))
+        let writes = |store: Store| Writes::of_total(store.acceptance, store.position.saturating_sub(1));
+        other.ledger == store.ledger && self.acceptances.excuse(&writes(other), &writes(store))
     }
 
     /// How many transactions of `other` are missing from `store`.
@@ -170,10 +185,10 @@ impl Judge {
                 self.disputed_at = None;
                 return Verdict::Refuse(Fault::LossNotAccepted);
             }
-            Reading::Found { store, lacks_writes } => match peers.outranking(store) {
+            Reading::Found { store, lacks_writes, is_copy } => match peers.outranking(store) {
                 Some(funded) if !lacks_writes => self.give_way(now, store, funded, peers),
-                None if serves_on(&self.claim, store) => self.go_on(now, store, peers),
-                Some(_) | None => self.admit(now, store, lacks_writes, peers),
+                None if serves_on(&self.claim, store) && !is_copy => self.go_on(now, store, peers),
+                Some(_) | None => self.admit(now, store, lacks_writes, is_copy, peers),
             },
         };
 
@@ -227,7 +242,7 @@ impl Judge {
         };
         self.claim.is_confirmed |= peers.claims.values().any(confirms);
 
-        if peers.elsewhere(store).any(|(node, claim)| self.yields_to(claim, !peers.unlisted.contains(node))) {
+        if peers.elsewhere(store).any(|(node, claim)| self.yields_to(claim, peers.listed.contains(node))) {
             return Verdict::Refuse(Fault::PeersDiffer);
         }
         Verdict::Serve { lost: 0 }
@@ -259,13 +274,20 @@ impl Judge {
     }
 
     /// Decides for a node that has started or reconnected.
-    fn admit(&mut self, now: Instant, store: Store, lacks_writes: bool, peers: &Peers) -> Verdict {
+    fn admit(
+        &mut self,
+        now: Instant,
+        store: Store,
+        lacks_writes: bool,
+        is_copy: bool,
+        peers: &Peers,
+    ) -> Verdict {
         self.collect_reports(store, peers);
 
         let is_served_here = peers.claims.values().any(|claim| serves_on(claim, store));
         let is_served_elsewhere = peers.elsewhere(store).any(|(_, claim)| claim.stance == Stance::Serving);
         if is_served_here && !is_served_elsewhere {
-            return self.begin_serving(now, store, peers);
+            return self.begin_serving(now, store, is_copy, peers);
         }
 
         // After a failover there is no original to go back to, so a loss is reported instead of refused.
@@ -284,20 +306,18 @@ impl Judge {
         if peers.elsewhere(store).next().is_some() {
             return Verdict::Refuse(Fault::PeersDiffer);
         }
-        if peers.is_ignored && store.position > 0 {
-            return Verdict::Refuse(Fault::SeedsSilent);
-        }
 
         let is_unanimous =
             !peers.is_incomplete && peers.claims.values().all(|claim| claim.stance == Stance::Waiting);
-        let mut patience = if peers.may_dial_back { self.patience.max(DIAL_BACK_MAX) } else { self.patience };
-        if peers.claims.values().any(|claim| claim.stance == Stance::Serving && store.outranks(claim.store)) {
-            patience = patience.max(DEPOSIT_SEEN_WITHIN);
-        }
-        if is_unanimous || now - self.claimed_at >= patience {
-            return self.begin_serving(now, store, peers);
+        if is_unanimous || now - self.claimed_at >= self.patience_with(peers) {
+            return self.begin_serving(now, store, is_copy, peers);
         }
         Verdict::Wait
+    }
+
+    /// How long a node waits for those of its peers that it has not heard.
+    fn patience_with(&self, peers: &Peers) -> Duration {
+        if peers.may_dial_back { self.patience.max(DIAL_BACK_MAX) } else { self.patience }
     }
 
     /// Whether a peer's report shows that `store` is an outdated copy, or another ledger.
@@ -336,7 +356,7 @@ impl Judge {
         }
     }
 
-    fn begin_serving(&mut self, now: Instant, store: Store, peers: &Peers) -> Verdict {
+    fn begin_serving(&mut self, now: Instant, store: Store, is_copy: bool, peers: &Peers) -> Verdict {
         let reported = self.reports.values().map(|report| report.store);
         let relevant =
             reported.filter(|other| other.ledger == store.ledger && !self.is_given_up(*other, store));
@@ -349,12 +369,17 @@ impl Judge {
             self.loss_reported_at.get_or_insert(now);
             return Verdict::Wait;
         }
+        if is_copy {
+            self.announce(now, Stance::Waiting, store);
+            let is_overdue = now - self.claimed_at >= self.patience_with(peers) + PAUSE;
+            return Verdict::Activate { lost, is_overdue };
+        }
         self.loss_reported_at = None;
         self.reports.clear();
 
         match self.go_on(now, store, peers) {
             Verdict::Serve { .. } => Verdict::Serve { lost },
-            verdict @ (Verdict::Wait | Verdict::Refuse(_)) => verdict,
+            verdict @ (Verdict::Activate { .. } | Verdict::Wait | Verdict::Refuse(_)) => verdict,
         }
     }
 

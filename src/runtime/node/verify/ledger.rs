@@ -1,23 +1,30 @@
 //! Examines the ledger again and again, asks the [`Judge`], and carries out its verdicts.
 
+mod losses;
+
+use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use firedrill_core::config::{ClusterConfig, Config, LedgerId};
+use firedrill_core::id::NodeId;
 use tokio::time::Instant;
 use tracing::{error, info, warn};
 
+use self::losses::LossPolicy;
+use super::activation::{Ballot, Voter};
 use super::claim::{Claim, Stance, Store};
+use super::duty::{Duties, Duty};
 use super::fault::Fault;
 use super::gate::Access;
 use super::gossip::{Exchange, is_claimed};
 use super::judge::{Judge, Peers, Reading, Verdict};
+use super::seeds::Seeds;
 use super::status::StoreStatus;
-use super::witnesses::Witnesses;
 use super::{PAUSE, SILENCE};
 use crate::ClusterHandle;
-use crate::node::backend::{Comparison, Instance, LedgerBackend, StoreState};
+use crate::node::backend::{Instance, LedgerBackend, StoreState};
 use crate::task::{sleep, timeout};
 
 /// The time between two looks at the peers' claims, and the least between two examinations.
@@ -25,22 +32,14 @@ const TICK: Duration = Duration::from_millis(100);
 /// How often a node whose peers use another instance checks whether its own URL leads there by now.
 const RECONNECT_PAUSE: Duration = Duration::from_secs(2);
 
-/// What a node does with a store that lacks committed transactions.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum LossPolicy {
-    /// It reports the loss and serves the store, unless verification shows that the store is a copy.
-    Report,
-    /// It refuses the store until an operator accepts the loss.
-    Refuse,
-    /// An operator has accepted the loss.
-    Accepted,
-}
-
 /// The verification of one ledger.
 pub(super) struct LedgerCheck {
     ledger: Arc<dyn LedgerBackend>,
     cluster: ClusterHandle,
     status: Arc<StoreStatus>,
+    /// Whether the configuration has no seeds, and lists no other node.
+    is_alone: bool,
+    duties: Duties,
     /// Locked during an examination, so that their results arrive in order.
     examining: tokio::sync::Mutex<()>,
     state: Mutex<State>,
@@ -50,8 +49,8 @@ struct State {
     judge: Judge,
     /// None unless the ledger is in a PostgreSQL.
     exchange: Option<Exchange>,
-    /// None once the node has served, and for a ledger in memory.
-    witnesses: Option<Witnesses>,
+    /// None unless the ledger is in an SQLite file.
+    seeds: Option<Seeds>,
     /// The result of the last examination that was answered, and its time.
     examined: Option<(Result<StoreState, Fault>, Instant)>,
     /// The evidence for [`Fault::LedgerMissing`], for the log.
@@ -68,7 +67,6 @@ impl LedgerCheck {
     pub(super) fn new(
         config: &Config,
         exchange: Option<Exchange>,
-        witnesses: Option<Witnesses>,
         ledger: Arc<dyn LedgerBackend>,
         cluster: ClusterHandle,
         status: Arc<StoreStatus>,
@@ -76,11 +74,15 @@ impl LedgerCheck {
         ledger.position().count_as(cluster.node_id());
         status.lock().ledger_id = ledger.id().map(LedgerId::from_stored);
 
+        let is_file = ledger.id().is_some() && !ledger.is_shared();
+        let mut listed = config.netting.iter().flat_map(|netting| netting.placement.nodes());
+        let is_alone = !has_seeds(&config.cluster) && listed.all(|node| node == cluster.node_id());
+
         let now = Instant::now();
         let state = State {
             judge: Judge::new(patience(&config.cluster), now),
             exchange,
-            witnesses,
+            seeds: is_file.then(|| Seeds::new(&config.cluster)),
             examined: None,
             evidence: None,
             loss_policy: LossPolicy::Report,
@@ -88,7 +90,15 @@ impl LedgerCheck {
             has_moved: false,
             reconnect_at: now,
         };
-        Self { ledger, cluster, status, examining: tokio::sync::Mutex::default(), state: Mutex::new(state) }
+        Self {
+            ledger,
+            cluster,
+            status,
+            is_alone,
+            duties: Duties::default(),
+            examining: tokio::sync::Mutex::default(),
+            state: Mutex::new(state),
+        }
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
@@ -118,6 +128,15 @@ impl LedgerCheck {
         }
     }
 
+    /// Votes for a copy, and records the members of the ledger.
+    pub(super) async fn watch_duties(self: Arc<Self>) -> Infallible {
+        loop {
+            self.duties.carry_out_next(&*self.ledger).await;
+            self.examine().await;
+            sleep(TICK).await;
+        }
+    }
+
     /// Publishes the exact position, for the node's farewell.
     pub(super) fn publish_position(&self) {
         self.decide();
@@ -143,13 +162,17 @@ impl LedgerCheck {
         let answered_at = examined.is_ok().then(Instant::now);
         if let Ok(found) = examined {
             let result = match found {
-                Some(found) => self.ask_witness(found).await,
+                Some(found) => self.ask_witness(self.with_own_reports(found)).await,
                 None => Err(Fault::LedgerReplaced),
             };
             let policy = match &result {
                 Ok(found) if found.writes.missing > 0 => self.loss_policy(&found.writes).await,
                 Ok(_) | Err(_) => LossPolicy::Report,
             };
+            // An operator may accept the loss as soon as the node shows its fault, so the report comes first.
+            if let (Ok(found), LossPolicy::Refuse) = (&result, policy) {
+                self.store_report(found).await;
+            }
 
             let mut state = self.state();
             state.loss_policy = policy;
@@ -167,26 +190,6 @@ impl LedgerCheck {
         let is_refused = self.state().loss_policy == LossPolicy::Refuse;
         if is_served || is_refused {
             self.save_position().await;
-        }
-    }
-
-    async fn loss_policy(&self, comparison: &Comparison) -> LossPolicy {
-        if !self.ledger.refuses_losses() {
-            return if comparison.is_excused { LossPolicy::Accepted } else { LossPolicy::Report };
-        }
-        if self.ledger.is_loss_accepted(comparison).await { LossPolicy::Accepted } else { LossPolicy::Refuse }
-    }
-
-    async fn save_position(&self) {
-        let saved = self.ledger.save_position().await;
-
-        let was_unwritable =
-            std::mem::replace(&mut self.status.lock().is_position_unwritable, saved.is_err());
-        if let Err(why) = saved
-            && !was_unwritable
-        {
-            let fault = Fault::PositionUnwritable;
-            error!(cause = fault.cause(), %why, "{}", fault.message());
         }
     }
 
@@ -208,20 +211,15 @@ impl LedgerCheck {
         }
 
         let reading = self.reading(state);
-        let peers = state.exchange.as_mut().map(|exchange| exchange.peers(&self.cluster, self.ledger_id()));
-        let mut peers = peers.unwrap_or_default();
-        state.witnesses.take_if(|_| state.judge.served().is_some());
-        if let Some(witnesses) = &state.witnesses {
-            let is_new = self.ledger.refuses_losses() && self.ledger.position().total() == 0;
-            witnesses.await_in(&mut peers, &self.cluster, self.ledger_id(), is_new);
-        }
+        let peers = self.peers(state);
 
         let mut verdict = state.judge.decide(now, reading, &peers);
-        if let (Verdict::Serve { lost: 1.. }, Some((Ok(found), _))) = (verdict, &state.examined)
+        if let Verdict::Serve { lost: 1.. } | Verdict::Activate { lost: 1.., .. } = verdict
+            && let Some((Ok(found), _)) = &state.examined
             && self.ledger.refuses_losses()
         {
             // What this node knew is either in the store or given up, so it must not be mistaken for a part of the new loss.
-            self.report_loss(self.ledger.position().accept(&found.writes));
+            self.report_loss(found, self.ledger.position().accept(&found.writes));
 
             // Only a peer saw the last transactions before a failover. A position is their number plus 1.
             let report = state.judge.furthest_report();
@@ -233,27 +231,80 @@ impl LedgerCheck {
         let claim = state.judge.claim();
         if let (Stance::Serving, Some((Ok(found), _))) = (claim.stance, &state.examined) {
             let by_peers = if let Verdict::Serve { lost } = verdict { lost } else { 0 };
-            self.report_loss(self.ledger.position().accept(&found.writes).max(by_peers));
+            self.report_loss(found, self.ledger.position().accept(&found.writes).max(by_peers));
+            if let Some(activation) = &found.activation {
+                self.ledger.position().note_served(&found.writes, activation, &found.evicted);
+            }
         }
 
-        self.ledger.gate().set(match verdict {
-            Verdict::Serve { .. } => Access::Granted(claim.store.instance),
-            Verdict::Wait => Access::Pending,
-            Verdict::Refuse(fault) => Access::Denied(fault.message()),
+        self.ledger.gate().set(match (verdict, verdict.fault()) {
+            (Verdict::Serve { .. }, _) => Access::Granted(claim.store.instance),
+            (_, None) => Access::Pending,
+            (_, Some(fault)) => Access::Denied(fault.message()),
         });
+        self.duties.set(self.duty(state, verdict, &peers));
         if let Some(exchange) = &mut state.exchange {
             exchange.update(&self.cluster, claim, &peers);
         }
 
         // A name or a proxy may lead to a new primary, while open connections still reach the old one.
-        let is_disputed =
-            matches!(verdict, Verdict::Refuse(_)) || peers.elsewhere(claim.store).next().is_some();
+        let is_disputed = verdict.fault().is_some() || peers.elsewhere(claim.store).next().is_some();
         if is_disputed && now >= state.reconnect_at {
             state.reconnect_at = now + RECONNECT_PAUSE;
             self.ledger.reconnect();
         }
 
         self.report(state, verdict, &peers);
+    }
+
+    /// Until it has served, a node also waits for peers that are not in its list. A joining node may list only itself.
+    fn peers(&self, state: &mut State) -> Peers {
+        let is_starting = state.judge.served().is_none();
+
+        let Some(exchange) = &mut state.exchange else {
+            let may_answer = |seeds: &Seeds| seeds.may_answer(&self.cluster, self.ledger_id());
+            let is_awaited = is_starting && state.seeds.as_ref().is_some_and(may_answer);
+            return Peers { is_incomplete: is_awaited, may_dial_back: is_awaited, ..Peers::default() };
+        };
+
+        // The other members of a lone node's ledger are its former names, or nodes that were retired.
+        let may_have_peers = !self.is_alone || exchange.has_takeover();
+        let members = match &state.examined {
+            Some((Ok(found), _)) if is_starting && may_have_peers => found.members(),
+            Some(_) | None => None,
+        };
+        exchange.peers(&self.cluster, self.ledger_id(), members)
+    }
+
+    fn duty(&self, state: &State, verdict: Verdict, peers: &Peers) -> Option<Duty> {
+        let Some((Ok(found), _)) = &state.examined else { return None };
+        let activation = found.activation.as_ref()?;
+        let node = self.cluster.node_id();
+
+        match verdict {
+            Verdict::Serve { .. } => {
+                // Listed nodes of earlier releases serve the ledger without enrolling.
+                let users = peers.listed.iter().chain([node]);
+                let new: BTreeSet<NodeId> =
+                    users.filter(|user| !activation.members.contains(*user)).cloned().collect();
+                (!new.is_empty()).then_some(Duty::Enrol(new))
+            }
+            Verdict::Activate { .. } => {
+                let served = self.ledger.position().known().served.clone();
+                let voter = Voter {
+                    node,
+                    served: served.as_ref().map(|served| &served.activation),
+                    has_served_primary: state
+                        .judge
+                        .served()
+                        .is_some_and(|store| store.lineage == found.lineage),
+                    is_alone: self.is_alone,
+                };
+                let voters = voter.electorate(activation)?;
+                Some(Duty::Vote(Ballot { instance: found.instance, node: node.clone(), voters }))
+            }
+            Verdict::Wait | Verdict::Refuse(_) => None,
+        }
     }
 
     fn ledger_id(&self) -> u64 {
@@ -295,28 +346,24 @@ impl LedgerCheck {
         // Until it has served, the node knows only what an earlier process recorded. The loss policy has judged that.
         let has_served = state.judge.served().is_some();
         let is_accepted = state.loss_policy == LossPolicy::Accepted;
-        Reading::Found { store, lacks_writes: found.writes.missing > 0 && has_served && !is_accepted }
-    }
-
-    fn report_loss(&self, transactions: u64) {
-        if transactions > 0 {
-            self.status.lock().lost_transactions += transactions;
-            error!(
-                transactions,
-                "the ledger has lost committed transactions, as after a restore or a failover to an asynchronous standby. Netting \
-                 goes on without them: callers have to repeat their latest calls, as \"Repeat lost payments\" in the operating guide \
-                 describes"
-            );
-        }
+        let lacks_writes = found.writes.missing > 0 && has_served && !is_accepted;
+        Reading::Found { store, lacks_writes, is_copy: found.is_copy }
     }
 
     fn report(&self, state: &State, verdict: Verdict, peers: &Peers) {
         let claim = state.judge.claim();
-        let fault = if let Verdict::Refuse(fault) = verdict { Some(fault) } else { None };
+        let fault = verdict.fault();
         let is_first_check =
             state.judge.served().is_none() && claim.stance == Stance::Waiting && fault.is_none();
-        let began_refused = state.judge.served().is_none()
-            && matches!(fault, Some(Fault::LossNotAccepted | Fault::SeedsSilent));
+
+        // Members that wait for a majority stay ready, so that the rollout can bring the others. A stranger has a wrong URL.
+        let is_stranger = || {
+            let Some((Ok(found), _)) = &state.examined else { return false };
+            found.members().is_some_and(|members| !members.contains(self.cluster.node_id()))
+        };
+        let needs_operator =
+            fault == Some(Fault::LossNotAccepted) || (fault == Some(Fault::NotActivated) && is_stranger());
+        let began_refused = state.judge.served().is_none() && needs_operator;
 
         let mut status = self.status.lock();
         status.is_verified = matches!(verdict, Verdict::Serve { .. });
@@ -344,8 +391,10 @@ impl LedgerCheck {
                     evidence.unwrap_or(fault.message())
                 );
             }
-            None if verdict == Verdict::Wait => info!("verifying the store again"),
-            None => info!("the store is verified, and netting goes on"),
+            None if matches!(verdict, Verdict::Serve { .. }) => {
+                info!("the store is verified, and netting goes on")
+            }
+            None => info!("verifying the store again"),
         }
     }
 }
@@ -356,7 +405,9 @@ fn patience(cluster: &ClusterConfig) -> Duration {
     let patience = timing.suspicion.min(SILENCE.max(timing.push.saturating_mul(3)));
 
     // A node without seeds has to be dialled, and its peers have backed off while it was down.
-    let has_seeds =
-        !cluster.seed_names.is_empty() || cluster.seed_peers.iter().any(|seed| *seed != cluster.advertised());
-    if has_seeds { patience } else { patience.saturating_mul(2).min(SILENCE.max(patience)) }
+    if has_seeds(cluster) { patience } else { patience.saturating_mul(2).min(SILENCE.max(patience)) }
+}
+
+fn has_seeds(cluster: &ClusterConfig) -> bool {
+    !cluster.seed_names.is_empty() || cluster.seed_peers.iter().any(|seed| *seed != cluster.advertised())
 }

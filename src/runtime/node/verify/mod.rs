@@ -3,22 +3,24 @@
 //! It compares the identity and the position of the store with its own memory and with the claims of its peers. It rewrites
 //! issuance rows that the store has lost. The ledger has no second copy, so there it can only report a loss, or refuse the store.
 //!
-//! Invariant: no request reaches a ledger that has not been verified.
+//! Invariant: no request reaches a ledger that has not been verified, or a copy that has not been activated.
 //!
 //! Spec: docs/cluster/recovery.md, How a node verifies its store.
 
 pub(super) mod acceptance;
+pub(super) mod activation;
 mod claim;
 mod credits;
+mod duty;
 mod fault;
 pub(super) mod gate;
 mod gossip;
 mod judge;
 mod ledger;
 pub(super) mod position;
+mod seeds;
 pub(super) mod settings;
 mod status;
-mod witnesses;
 
 use std::convert::Infallible;
 use std::sync::Arc;
@@ -31,7 +33,6 @@ use self::gate::Access;
 use self::gossip::Exchange;
 use self::ledger::LedgerCheck;
 pub(crate) use self::status::{StoreHealth, StoreStatus};
-use self::witnesses::Witnesses;
 use super::backend::{LedgerBackend, RowsBackend, Stores};
 use crate::ClusterHandle;
 use crate::task::{inherit, sleep, timeout};
@@ -46,9 +47,8 @@ pub(crate) struct Verifier {
     ledger: Option<Arc<dyn LedgerBackend>>,
     rows: Option<Arc<dyn RowsBackend>>,
     check: Option<Arc<LedgerCheck>>,
-    /// Both go to the check at the start. There is an exchange only if the ledger is shared.
+    /// It goes to the check at the start. There is an exchange only if the ledger is shared.
     exchange: Option<Exchange>,
-    witnesses: Option<Witnesses>,
     tasks: JoinSet<Infallible>,
 }
 
@@ -67,18 +67,11 @@ impl Verifier {
             }
         }
 
-        // A ledger in memory has no copies.
-        let is_durable = stores.ledger.as_ref().is_some_and(|ledger| ledger.id().is_some());
-        let stored = stores.takeover.as_ref().and_then(|setup| setup.list.as_ref());
-        let stored = stored.map(|list| list.placement.nodes().to_vec()).unwrap_or_default();
-        let witnesses = is_durable.then(|| Witnesses::new(&config.cluster, stored));
-
         Self {
             ledger: stores.ledger.clone(),
             rows: stores.rows_backend.clone(),
             check: None,
             exchange,
-            witnesses,
             tasks: JoinSet::new(),
         }
     }
@@ -104,7 +97,6 @@ impl Verifier {
         let check = Arc::new(LedgerCheck::new(
             config,
             self.exchange.take(),
-            self.witnesses.take(),
             Arc::clone(&ledger),
             cluster.clone(),
             Arc::clone(status),
@@ -114,6 +106,9 @@ impl Verifier {
         self.tasks.spawn(inherit(Arc::clone(&check).watch_store()));
         if ledger.id().is_some() {
             self.tasks.spawn(inherit(Arc::clone(&check).watch_peers()));
+        }
+        if ledger.is_shared() {
+            self.tasks.spawn(inherit(Arc::clone(&check).watch_duties()));
         }
         if let Some(credit) = config.netting.as_ref().and_then(|netting| netting.credit.clone()) {
             self.tasks.spawn(inherit(credits::watch(credit, ledger, cluster.clone(), Arc::clone(status))));

@@ -8,7 +8,8 @@ use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use firedrill_core::id::NodeId;
 
-use super::acceptance::{AcceptanceId, Acceptances};
+use super::acceptance::{AcceptanceId, Acceptances, LossReport};
+use super::activation::Activation;
 
 /// The number of committed transactions.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -22,6 +23,11 @@ pub struct Writes {
 }
 
 impl Writes {
+    /// The writes of a peer, which gossips only their sum.
+    pub(super) fn of_total(acceptance: AcceptanceId, total: u64) -> Self {
+        Self { slots: BTreeMap::new(), reported_total: total, acceptance }
+    }
+
     /// The sum over all slots.
     pub fn total(&self) -> u64 {
         self.slots.values().fold(0, |sum, writes| sum.saturating_add(*writes))
@@ -40,6 +46,23 @@ impl Writes {
         let known = self.slots.entry(slot).or_default();
         *known = writes.max(*known);
     }
+
+    /// Adds the transactions of `other`.
+    pub fn include(&mut self, other: &Self) {
+        for (slot, writes) in &other.slots {
+            self.raise(slot.clone(), *writes);
+        }
+        self.reported_total = self.reported_total.max(other.reported_total);
+    }
+}
+
+/// What a shared ledger recorded about its nodes, when this node last served it.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub struct Served {
+    /// The evidence with which the node can vote for a copy of that ledger.
+    pub activation: Activation,
+    /// The nodes that an operator had evicted.
+    pub evicted: BTreeSet<NodeId>,
 }
 
 /// What a process knows to be committed.
@@ -47,8 +70,12 @@ impl Writes {
 pub struct Known {
     /// The highest count that it has seen in each slot.
     pub writes: Writes,
+    /// None until the node has served a shared ledger.
+    pub served: Option<Served>,
     /// Rises when a loss is accepted or reported, which outdates all earlier comparisons.
     revision: u64,
+    /// How many evictions and readmissions this process has committed.
+    own_evictions: u64,
 }
 
 impl Known {
@@ -57,8 +84,15 @@ impl Known {
         debug_assert_eq!(found.acceptance, acceptances.latest(), "both are of one moment");
 
         let missing = acceptances.missing(&self.writes, &found);
-        let is_excused = acceptances.excuse(self.writes.acceptance, found.total());
-        Comparison { found, acceptances, missing, is_excused, revision: self.revision }
+        let is_excused = acceptances.excuse(&self.writes, &found);
+        let Self { revision, own_evictions, .. } = self;
+        Comparison { found, acceptances, missing, is_excused, revision, own_evictions }
+    }
+
+    /// What to show an operator, if a ledger lacks some of this.
+    pub fn report(&self, node: &str) -> LossReport {
+        let evicted = self.served.as_ref().map(|served| served.evicted.clone());
+        LossReport { node: node.to_owned(), writes: self.writes.clone(), evicted }
     }
 }
 
@@ -71,9 +105,10 @@ pub struct Comparison {
     pub acceptances: Acceptances,
     /// Known writes that the store lacks.
     pub(crate) missing: u64,
-    /// Whether the process knew only of writes from before the latest acceptance.
+    /// Whether an operator has given up all the known writes that the store lacks.
     pub is_excused: bool,
     revision: u64,
+    own_evictions: u64,
 }
 
 impl Comparison {
@@ -116,7 +151,8 @@ impl Position {
         let mut known = self.known();
 
         if comparison.missing > 0 && comparison.revision == known.revision {
-            *known = Known { writes: comparison.found.clone(), revision: known.revision + 1 };
+            known.writes = comparison.found.clone();
+            known.revision += 1;
             return comparison.missing;
         }
 
@@ -125,6 +161,51 @@ impl Position {
         }
         known.writes.acceptance = comparison.found.acceptance;
         0
+    }
+
+    /// Remembers what the ledger that the node serves had at the time of this comparison.
+    pub(crate) fn note_served(
+        &self,
+        comparison: &Comparison,
+        activation: &Activation,
+        evicted: &BTreeSet<NodeId>,
+    ) {
+        let mut known = self.known();
+        let is_latest = known.own_evictions == comparison.own_evictions;
+
+        let served = known.served.get_or_insert_default();
+        served.activation.clone_from(activation);
+        if is_latest {
+            served.evicted.clone_from(evicted);
+        }
+    }
+
+    /// Remembers the evicted nodes, after this process has committed a change to them.
+    pub fn note_evicted(&self, evicted: &BTreeSet<NodeId>) {
+        let mut known = self.known();
+        known.own_evictions += 1;
+        if let Some(served) = &mut known.served {
+            served.evicted.clone_from(evicted);
+        }
+    }
+
+    /// Adds the losses that earlier processes of this node have reported in the store, and returns the comparison with those.
+    ///
+    /// The position file lacks them if its volume was full. Call this only while no transaction can commit.
+    pub(crate) fn recall(&self, node: &str, comparison: Comparison) -> Comparison {
+        let Comparison { found, acceptances, .. } = comparison;
+        let mut known = self.known();
+
+        for report in acceptances.unaccepted(&found).filter(|report| report.node == node) {
+            let is_outdated =
+                acceptances.missing(&known.writes, &found) == 0 || acceptances.excuse(&known.writes, &found);
+            if known.writes.acceptance == report.writes.acceptance {
+                known.writes.include(&report.writes);
+            } else if is_outdated {
+                known.writes = report.writes.clone();
+            }
+        }
+        known.clone().compare(found, acceptances)
     }
 
     /// Remembers that a peer has seen this many transactions after this acceptance, which the store lacks.

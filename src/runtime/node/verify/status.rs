@@ -124,7 +124,7 @@ impl StoreHealth {
             "gauge",
             "Whether the store has this fault. /health and the log have the remedy.",
         );
-        for cause in Fault::ALL.map(Fault::cause) {
+        for cause in Fault::ALL.map(Fault::cause).into_iter().chain(Fault::RETIRED_CAUSES) {
             let is_present = self.faults.iter().any(|fault| fault.cause == cause);
             let _ = writeln!(text, "{name}{{cause=\"{cause}\"}} {}", u8::from(is_present));
         }

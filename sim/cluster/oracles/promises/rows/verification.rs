@@ -4,7 +4,6 @@
 
 use std::time::Duration;
 
-use firedrill_core::config::Secret;
 use firedrill_core::time::Instant;
 
 use crate::engine::Database;
@@ -120,15 +119,15 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         }),
     },
     Promise {
-        name: "ignored_node_refuses",
-        claim: "A new node with a state folder reports `seeds_silent` if its seeds ignore it, as they do with a wrong secret.",
-        source: VERIFICATION,
+        name: "unheard_copy_refused",
+        claim: "A node that starts on a dump by itself takes no payment there, however long it hears no peer.",
+        source: "docs/cluster/recovery.md, A copy of the ledger",
         needs: WITH_PEERS,
-        situation: join_with_a_wrong_secret,
-        check: Check::Within(Timed {
-            formula: "p + 1 s + 5 s",
-            span: |settings| settings.round() + dispute(settings),
-            due: ignored_node_refuses,
+        situation: start_unheard_on_a_copy,
+        check: Check::Always(Timed {
+            formula: "",
+            span: |settings| settings.verification() + seconds(1),
+            due: unheard_copy_refused,
         }),
     },
 ];
@@ -396,30 +395,34 @@ fn state_folder_guards_start(facts: &Facts, host: HostIx) -> Option<Due> {
         .then(|| Due::new(booted_at, !health.can_commit))
 }
 
-fn join_with_a_wrong_secret(situation: &mut Situation) {
+fn start_unheard_on_a_copy(situation: &mut Situation) {
+    if situation.draw.one_in(2) {
+        situation.at(1, on("state_folder", Target::ALL));
+    }
+
+    // The node misses the payments after the backup, so its own position says nothing against that.
     situation.is_scripted = true;
-    let newcomer = situation.hold_back_last();
-    situation.hosts[newcomer.0].config.secret = Secret::new("a secret with a typing mistake");
+    let host = one(situation.host());
+    let at_ms = situation.when_calm(deposit("transfer")) + situation.draw.between(1_500, 2_500);
+    let verb = situation.draw.pick(&["kill", "stop"]);
+    situation.at(at_ms, on(verb, host.clone()));
+    situation.at(at_ms + 1_000, action("backup_store").with("backup", Value::Truth(true)));
 
-    let at_ms = situation.when_calm(deposit("transfer")) + 500;
-    situation.at(at_ms, on("add_node", one(newcomer)));
-    situation.at(at_ms, on("state_folder", one(newcomer)));
-
-    let end_ms = at_ms + ms(situation.settings.round() + dispute(&situation.settings)) + 500;
-    situation.at(end_ms, on("kill", one(newcomer)));
+    let started_ms = at_ms + 2_000;
+    let lasts_ms = ms(situation.settings.verification()) + situation.draw.between(2_000, 12_000);
+    situation.during(started_ms, lasts_ms, on("isolate", host.clone()));
+    situation.at(started_ms, on("wrong_store", host.clone()).with("leads_to", "backup"));
+    situation.at(started_ms, on("restart", host.clone()));
+    situation.watch_from(started_ms);
+    situation.at(started_ms + lasts_ms - 10, on("kill", host));
 }
 
-fn ignored_node_refuses(facts: &Facts, host: HostIx) -> Option<Due> {
-    let (health, client) =
-        node(facts, host).filter(|_| facts.strangers.len() == 1 && facts.strangers.contains(host))?;
-    let booted_at = facts.process(host).booted_at;
+fn unheard_copy_refused(facts: &Facts, host: HostIx) -> Option<Due> {
+    let (health, client) = node(facts, host)?;
+    let is_on_dump = client.booted_on == Database::Backup && client.database == Database::Backup;
 
-    let only_joins = facts.gossip.changes.iter().all(|change| matches!(change, Change::Join(_)));
-    let is_new = client.state_folder? <= booted_at
-        && facts.ledger.funded_at? < booted_at
-        && !facts.seeds.contains(host);
-    let is_sound =
-        only_joins && is_store_healthy(facts) && !facts.ledger.has_redirect && facts.has_plain_network;
-    (is_new && is_sound && facts.process(host).view.len() == 1)
-        .then(|| Due::new(booted_at, health.reports("seeds_silent")))
+    // A majority could activate the dump, and so could a node that lists only itself.
+    let redirected = facts.ledger.clients.iter().filter(|client| client.redirected_at.is_some());
+    let is_by_itself = redirected.count() == 1 && facts.seeds.len() > 1;
+    (is_on_dump && is_by_itself).then(|| Due::new(facts.process(host).booted_at, !health.can_commit))
 }

@@ -1,4 +1,5 @@
-//! Three judges that hear each other's claims one round late.
+//! Three judges that hear each other's claims one round late. A store counts as activated unless a test says otherwise, as a snapshot
+//! of the disk would.
 
 use firedrill_core::rng::Seed;
 
@@ -34,14 +35,16 @@ fn acceptances_of(store: Store) -> Acceptances {
     }
 
     let node = "0".to_owned();
-    Acceptances(vec![Acceptance {
+    let accepted = vec![Acceptance {
         id: store.acceptance,
         parent: first,
         position: 0,
         node,
         node_acceptance: first,
         node_position: 9,
-    }])
+        given_up: Vec::new(),
+    }];
+    Acceptances { accepted, reported: Vec::new() }
 }
 
 struct Nodes {
@@ -51,6 +54,8 @@ struct Nodes {
     stores: [Option<Store>; 3],
     /// A node that neither hears nor is heard.
     isolated: Option<usize>,
+    /// The store that has not been activated.
+    copy: Option<Store>,
     lost: [u64; 3],
 }
 
@@ -58,7 +63,8 @@ impl Nodes {
     fn serving() -> Self {
         let now = Instant::now();
         let judges = [(); 3].map(|()| Judge::new(PATIENCE, now));
-        let mut nodes = Self { now, judges, stores: [Some(ORIGINAL); 3], isolated: None, lost: [0; 3] };
+        let mut nodes =
+            Self { now, judges, stores: [Some(ORIGINAL); 3], isolated: None, copy: None, lost: [0; 3] };
         assert_eq!(nodes.round(), [Verdict::Wait; 3]);
         assert_eq!(nodes.round(), [SERVES; 3], "nodes that agree do not wait");
         nodes
@@ -78,11 +84,15 @@ impl Nodes {
             let heard = (0..3)
                 .filter(|peer| *peer != node && self.isolated != Some(*peer) && self.isolated != Some(node));
             let claims = heard.map(|peer| (NodeId::new(&peer.to_string()).unwrap(), claims[peer])).collect();
-            let peers = Peers { claims, is_incomplete: self.isolated.is_some(), ..Peers::default() };
+            let listed = (0..3).map(|peer| NodeId::new(&peer.to_string()).unwrap()).collect();
+            let peers = Peers { claims, listed, is_incomplete: self.isolated.is_some(), ..Peers::default() };
 
             let known = self.judges[node].served().unwrap_or_default().position;
-            let found =
-                self.stores[node].map(|store| Reading::Found { store, lacks_writes: store.position < known });
+            let found = self.stores[node].map(|store| Reading::Found {
+                store,
+                lacks_writes: store.position < known,
+                is_copy: self.copy == Some(store),
+            });
             self.judges[node].examined(self.now, acceptances_of(self.stores[node].unwrap_or_default()));
             let verdict = self.judges[node].decide(self.now, found.unwrap_or(Reading::Silent), &peers);
             if let Verdict::Serve { lost } = verdict {
@@ -216,16 +226,19 @@ fn nodes_that_have_not_yet_seen_their_first_deposit_do_not_give_way_to_a_copy() 
 }
 
 #[test]
-fn an_impatient_node_on_a_copy_waits_until_its_peers_could_have_seen_their_first_deposit() {
+fn a_copy_is_not_served_before_it_is_activated_and_gets_no_vote_while_a_peer_serves_elsewhere() {
+    let activate = Verdict::Activate { lost: 0, is_overdue: true };
     let mut nodes = Nodes::serving();
-    nodes.stores = [Some(Store { position: 0, ..ORIGINAL }); 3];
-    nodes.judges = [(); 3].map(|()| Judge::new(PATIENCE, nodes.now));
-    assert_eq!(nodes.settle(), [SERVES; 3]);
+    nodes.copy = Some(COPY);
+    nodes.isolated = Some(0);
+    assert_eq!(nodes.restart(0, COPY).settle(), [activate, SERVES, SERVES]);
 
-    nodes.restart(2, COPY).judges[2] = Judge::new(ROUND / 2, nodes.now);
-    for _ in 0..3 {
-        assert_eq!(nodes.round()[2], Verdict::Wait);
-    }
+    nodes.isolated = None;
+    assert_eq!(nodes.restart(1, COPY).settle(), [DIFFER; 3]);
+    assert_eq!(nodes.restart(2, COPY).settle(), [activate; 3]);
+
+    nodes.copy = None;
+    assert_eq!(nodes.round(), [SERVES; 3]);
 }
 
 #[test]
