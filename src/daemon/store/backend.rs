@@ -117,9 +117,9 @@ impl LedgerBackend for Backend {
             let changed = self.ledger.set_evicted(node, is_evicted).await?;
             if let Ok(roster) = &changed {
                 self.ledger.position.note_evicted(&roster.evicted);
+                self.recorder.iter().for_each(Recorder::mark_used);
             }
             if let Some(recorder) = &self.recorder {
-                recorder.mark_used();
                 recorder.committed(&self.ledger.position).await;
             }
             Ok(changed)

@@ -65,6 +65,14 @@ pub struct Acceptance {
 }
 
 impl Acceptance {
+    /// The highest position that this has given up for a node, among those that belong to the acceptance `since`.
+    fn position_of(&self, node: &str, since: AcceptanceId) -> Option<u64> {
+        let is_own = self.node == node && self.node_acceptance == since;
+        let reports =
+            self.given_up.iter().filter(|report| report.node == node && report.writes.acceptance == since);
+        reports.map(|report| report.writes.total()).chain(is_own.then_some(self.node_position)).max()
+    }
+
     /// Whether this has given up all the `known` transactions that a ledger with the `found` ones lacks.
     fn excuses(&self, known: &Writes, found: &Writes) -> bool {
         let shown = || self.given_up.iter().map(|report| &report.writes);
@@ -124,8 +132,11 @@ impl Acceptances {
     /// Whether an operator has accepted that the ledger lacks what `node` has recorded.
     pub fn cover(&self, node: &str, recorded: &Writes, found: &Writes) -> bool {
         // The operator may have changed their mind, and left this copy behind. Then the node has since gone on with the original.
-        let is_own = |own: &&Acceptance| own.node == node && own.node_acceptance == recorded.acceptance;
-        let given_up = self.accepted.iter().filter(is_own).map(|own| own.node_position).max();
+        let given_up = self
+            .accepted
+            .iter()
+            .filter_map(|acceptance| acceptance.position_of(node, recorded.acceptance))
+            .max();
         let has_gone_on = given_up.is_some_and(|given_up| recorded.total() > given_up);
 
         self.excuse(recorded, found) && !has_gone_on
@@ -157,17 +168,13 @@ impl Acceptances {
         let own = own.filter(|own| self.is_unaccepted(own, found));
         let given_up: Vec<LossReport> = own.into_iter().chain(self.unaccepted(found)).cloned().collect();
         let first = given_up.first()?;
-
-        // A position file on a full volume is behind what its node has reported.
-        let of_first = given_up.iter().filter(|report| report.node == first.node);
-        let node_position = of_first.map(|report| report.writes.total()).max()?;
         Some(Acceptance {
             id,
             parent: self.latest(),
             position: found.total(),
             node: first.node.clone(),
             node_acceptance: first.writes.acceptance,
-            node_position,
+            node_position: first.writes.total(),
             given_up,
         })
     }
@@ -219,6 +226,17 @@ mod tests {
         assert!(ledger.excuse(&Writes::of_total(AcceptanceId(0), 57), &found));
         assert!(!ledger.excuse(&Writes::of_total(AcceptanceId(0), 58), &found));
         assert_eq!(ledger.next(AcceptanceId(2), Some(&report("c", at(0, 49, 7))), &found), None);
+    }
+
+    #[test]
+    fn a_node_that_went_on_with_the_original_is_covered_by_the_next_acceptance_for_any_node() {
+        let mut ledger = accepted(Acceptances::default(), 1, at(0, 50, 0));
+        ledger.reported = vec![report("a", at(0, 55, 0))];
+        let found = at(1, 10, 0);
+
+        let second = ledger.next(AcceptanceId(2), Some(&report("c", at(0, 50, 3))), &found).unwrap();
+        ledger.accepted.push(second);
+        assert!(ledger.cover("a", &at(0, 55, 0), &at(2, 10, 0)));
     }
 
     #[test]
