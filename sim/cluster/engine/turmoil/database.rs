@@ -19,7 +19,7 @@ use firedrill_core::netting::takeover::{EvictionError, Heartbeat, Roster, Setup,
 use firedrill_core::time::WallTime;
 use firedrill_runtime::node::backend::{
     AcceptanceId, Acceptances, Activation, Ballot, CreditTerms, Instance, Lineage, LossReport, Position,
-    Query, RequestFailure, StoreState, Writes,
+    Query, RequestFailure, Served, StoreState, Writes,
 };
 use firedrill_runtime::task::sleep;
 use firedrill_runtime::{StoreError, StoreFuture};
@@ -137,6 +137,45 @@ impl State {
             writes.acceptance = id;
             acceptances.accepted.push(acceptance);
             acceptances.reported.clear();
+        }
+    }
+
+    fn members(&mut self, database: Database) -> &mut BTreeSet<NodeId> {
+        if database.is_current() {
+            return &mut self.databases.members;
+        }
+        &mut self.databases.wrong(database).expect("a URL leads only to a database that exists").members
+    }
+
+    fn activation(&mut self, database: Database) -> Activation {
+        let site = self.databases.activations.recorded_site(database);
+        Activation { site, members: self.members(database).clone() }
+    }
+
+    /// Completes a move as the manual says: once no node reaches another database, the operator runs `--accept-loss` if nodes may be
+    /// unable to activate the new one. While a state folder refuses losses, the operator does not run that command.
+    fn activate_for(&mut self, host: HostIx, served: Option<&Served>) {
+        let place = &self.hosts[host.0];
+        let database = place.database;
+        let has_operator = place.state_folder.as_ref().is_none_or(|folder| folder.accepts_losses);
+        if !has_operator || !database.is_current() || !self.databases.activations.is_copy(database) {
+            return;
+        }
+
+        let server = self.server.as_ref().expect("only a cluster with netting uses the store");
+        let is_other_in_use = self.hosts.iter().enumerate().any(|(peer, place)| {
+            place.up
+                && place.database != database
+                && place.database.is_current()
+                && !server.is_away(HostIx(peer))
+        });
+
+        let original = self.databases.activations.recorded_site(database);
+        let has_evidence = served.is_some_and(|served| served.activation.site == original);
+        let are_all_here = self.hosts.iter().all(|place| place.up && place.database == database);
+        let can_vote = has_evidence && are_all_here;
+        if !is_other_in_use && !can_vote {
+            self.databases.activations.activate(database);
         }
     }
 

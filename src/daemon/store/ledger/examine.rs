@@ -53,7 +53,10 @@ impl Ledger {
         if transaction.instance() != instance {
             return Err(Failure::Refused("the database has changed since it was examined".to_owned()));
         }
-        transaction.prepare_to_write().await?;
+
+        // A new primary often has no synchronous standby yet. These rows are no promise to any caller: a node writes them again if they
+        // are lost, and a standby that confirms the next payment has them too.
+        transaction.sql().execute("SET LOCAL synchronous_commit = local".to_owned(), Vec::new()).await?;
         Ok(transaction)
     }
 

@@ -258,7 +258,14 @@ impl Ledger {
         let (pool, seals) = postgres::open(url, &seals, max_connections).await?;
         let begun = Self::of(Kind::Postgres(pool), seals).begun().await;
         begun.map_err(|why| {
-            StoreError(format!("cannot open the ledger in the PostgreSQL of [store] url: {why}"))
+            let advice = match why.cause {
+                Cause::Store | Cause::LockedRow | Cause::LockedPosition => {
+                    "; if it is up, look for a long transaction in pg_stat_activity. If one waits for SyncRep, bring the synchronous \
+                     standby back, or remove it from synchronous_standby_names"
+                }
+                Cause::AlteredRow | Cause::NotAdmitted | Cause::NotOwner => "",
+            };
+            StoreError(format!("cannot open the ledger in the PostgreSQL of [store] url: {why}{advice}"))
         })
     }
 

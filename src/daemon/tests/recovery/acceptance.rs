@@ -159,7 +159,7 @@ fn an_acceptance_does_not_excuse_what_a_node_has_since_committed_on_the_old_prim
     fund(&a, "wallet:dan", 1);
     a.stop();
 
-    let promoted = server.serve_copy();
+    let promoted = server.serve_promoted();
     exits(node_a.at(&promoted).run(&["--accept-loss"]), 0, &["lacks 1 of", "recorded by: a\n"]);
     let b = node_b.start();
     assert_eq!(spend(&b, "wallet:bob"), 200);
@@ -200,17 +200,24 @@ fn a_loss_that_the_position_file_could_not_record_lasts_through_a_restart_and_ca
 
 #[tier::ci]
 #[test]
-fn a_failover_that_undoes_an_eviction_is_a_loss_and_the_acceptance_names_it() {
-    let server = Server::start("acceptance_eviction");
-    let nodes = Node::pair("acceptance-eviction", &server.url());
-    let nodes = nodes.map(|node| with_takeover(&with_state(node), NEVER));
-    let daemons = nodes.each_ref().map(Node::start);
-    shows(&daemons[0], "nodes", &["a", "b"]);
-    fund(&daemons[0], "wallet:ann", 100);
+fn a_failover_that_undoes_an_eviction_is_a_loss_and_the_operator_is_told_of_it() {
+    const UNDONE: &str = "the eviction of node b is undone";
 
-    server.make_standby();
-    assert_eq!(daemons[0].post("/netting/nodes/b/evict").status, 200);
-    server.fail_over();
-    has_fault(&daemons[0], "loss_not_accepted");
-    exits(nodes[1].run(&["--accept-loss"]), 0, &["lacks 1 of", "the eviction of node b is undone"]);
+    for has_state_folders in [true, false] {
+        let server = Server::start("acceptance_eviction");
+        let nodes = Node::pair("acceptance-eviction", &server.url()).map(|node| with_takeover(&node, NEVER));
+        let nodes = if has_state_folders { nodes.map(with_state) } else { nodes };
+        let daemons = nodes.each_ref().map(Node::start);
+        shows(&daemons[0], "nodes", &["a", "b"]);
+        fund(&daemons[0], "wallet:ann", 100);
+
+        server.make_standby();
+        assert_eq!(daemons[0].post("/netting/nodes/b/evict").status, 200);
+        server.fail_over();
+        if has_state_folders {
+            has_fault(&daemons[0], "loss_not_accepted");
+            exits(nodes[1].run(&["--accept-loss"]), 0, &["lacks 1 of", UNDONE]);
+        }
+        daemons[0].logs(UNDONE);
+    }
 }

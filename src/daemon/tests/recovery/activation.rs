@@ -5,7 +5,7 @@ use std::net::TcpListener;
 use super::copies::{copy, spend};
 use super::identity::with_state;
 use super::server::Server;
-use super::{Node, block_on, exits, fund, has_fault, serves, sql};
+use super::{Node, balance, block_on, exits, fund, has_fault, says, serves, sql};
 use crate::failover::patiently;
 use crate::support::{Daemon, postgres};
 
@@ -53,7 +53,7 @@ fn a_node_that_hears_nobody_takes_no_payment_on_any_copy() {
 
     let dump = copy(&nodes[0], "activation_unheard_dump");
     server.make_standby();
-    let promoted = server.serve_copy();
+    let promoted = server.serve_promoted();
     assert_eq!(spend(&a, "wallet:bob"), 200);
 
     let seed = silent_seed();
@@ -138,6 +138,26 @@ fn the_survivor_of_two_nodes_activates_a_promoted_standby_only_if_it_has_kept_ru
         patiently("a payment", || (spend(&a, "wallet:bob") == 200).then_some(()));
         assert_eq!(a.metric("firedrill_store_lost_transactions_total"), 0);
     }
+}
+
+#[tier::ci]
+#[test]
+fn a_new_primary_that_lacks_its_synchronous_standby_is_activated_and_readable() {
+    let server = Server::start("activation_synchronous");
+    let node = Node::netting("activation-synchronous", Some(&server.url()));
+    let [daemon] = start_funded(std::array::from_ref(&node));
+
+    // Only the standby reads this setting, at its start.
+    sql(&server.url(), "ALTER SYSTEM SET synchronous_standby_names = '*'");
+    server.make_standby();
+    server.fail_over();
+
+    daemon.logs("the copy is activated");
+    assert_eq!(balance(&daemon, "wallet:ann"), 100);
+    assert_eq!(spend(&daemon, "wallet:bob"), 503);
+    daemon.logs("synchronous standby");
+    drop(daemon);
+    says(&node.refusal(), &["synchronous standby"]);
 }
 
 #[tier::ci]

@@ -69,8 +69,15 @@ impl Server {
         self.serve(data, self.port);
     }
 
-    /// Starts the copy beside the primary, promotes it if it is a standby, and returns its URL.
+    /// Starts the copy beside the primary, and returns its URL.
     pub(super) fn serve_copy(&self) -> String {
+        let port = free_addr().port();
+        self.serve("copy", port);
+        url_at(port)
+    }
+
+    /// Promotes the standby while the primary goes on, and returns its URL.
+    pub(super) fn serve_promoted(&self) -> String {
         let port = free_addr().port();
         self.promote_at(port);
         url_at(port)

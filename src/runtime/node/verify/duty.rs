@@ -65,9 +65,11 @@ async fn carry_out(duty: Option<Duty>, ledger: &dyn LedgerBackend) {
             }
         }
         Some(Duty::Vote(ballot)) => {
-            let voters: Vec<&str> = ballot.voters.iter().map(NodeId::as_str).collect();
-            let voters = voters.join(",");
-            info!(%voters, "the database is a copy of the ledger: it is activated once a majority of these nodes is connected to it");
+            if ballot.voters.len() > 1 {
+                let members: Vec<&str> = ballot.voters.iter().map(NodeId::as_str).collect();
+                let members = members.join(",");
+                info!(%members, "the database is a copy of the ledger: waiting until a majority of its members is connected to it");
+            }
 
             let mut is_reported = false;
             while let Err(why) = ledger.vote(&ballot).await {

@@ -70,8 +70,8 @@ impl Fault {
             }
             Self::LedgerBehind => {
                 "the database lacks transactions that the cluster has committed, so it is an outdated copy or another ledger: \
-                 let [store] url lead to the original again. To give those transactions up, stop every node, then start them all \
-                 with this url, and run `firedrilld --accept-loss`"
+                 let [store] url lead to the original again. To give those transactions up, stop every node, run `firedrilld \
+                 --accept-loss`, then start them all with this url"
             }
             Self::LedgerMoved => {
                 "this SQLite file is an old copy of a ledger that a peer has in a PostgreSQL: name that PostgreSQL in [store] url, \
@@ -79,7 +79,8 @@ impl Fault {
             }
             Self::LossNotAccepted => {
                 "the database lacks transactions that this node or a peer has seen, and store.state_folder is set: let [store] url lead to the \
-                 original again. To give those transactions up, run `firedrilld --accept-loss` once, with this node's configuration"
+                 original again. Only if no node uses another database any more, give those transactions up: run `firedrilld \
+                 --accept-loss` once, with this node's configuration"
             }
             Self::PositionUnwritable => {
                 "the position of the ledger cannot be recorded, so a later start may serve an outdated copy: the log names the \
@@ -92,8 +93,9 @@ impl Fault {
             }
             Self::NotActivated => {
                 "the database is a copy of the ledger or a promoted standby, and other nodes may still use the original: if this is a \
-                 mistake, correct [store] url. During a move, this ends when most nodes have followed, if they have state folders. \
-                 Otherwise make sure that no node uses the original, and run `firedrilld --accept-loss` once to activate this database"
+                 mistake, correct [store] url. During a move, this ends when most nodes in the table ledger_members have followed, \
+                 if they have state folders. Otherwise make sure that no node uses the original, and run `firedrilld --accept-loss` \
+                 once to activate this database"
             }
             Self::IssuerGone => {
                 "credits have stopped, because the holder in /lease was renamed or removed, and a node does not take over alone: \
