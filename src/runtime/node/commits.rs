@@ -21,6 +21,8 @@ use crate::task::{sleep, timeout};
 
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(2);
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
+/// The log has this many different reasons for one outage.
+const LOGGED_REASONS_MAX: usize = 3;
 /// This tolerates a frozen peer, which keeps its locks for 3 s.
 const HEARTBEAT_AGE_MAX: Duration = Duration::from_secs(8);
 /// How long the node stays in service while a test payment has no result.
@@ -126,17 +128,18 @@ impl Commits {
             sleep(WRITE_PAUSE).await;
             let _due = timeout(HEARTBEAT_INTERVAL - WRITE_PAUSE, self.test_wanted.notified()).await;
 
-            let mut has_failed = false;
+            let mut logged = Vec::new();
             while let Err(why) = self.write(ledger).await {
-                // The verifier logs why it refuses a store.
-                if !has_failed && !ledger.gate().is_denied() {
+                // The first failure is often a timeout, and only a later one names the cause. The verifier logs why it refuses a store.
+                let is_new = logged.len() < LOGGED_REASONS_MAX && !logged.contains(&why.0);
+                if is_new && !ledger.gate().is_denied() {
                     warn!(%why, "the ledger does not commit writes");
-                    has_failed = true;
+                    logged.push(why.0);
                 }
                 sleep(RETRY_PAUSE).await;
             }
 
-            if has_failed {
+            if !logged.is_empty() {
                 info!("the ledger commits writes again");
             }
         }
