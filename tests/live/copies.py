@@ -30,7 +30,8 @@ NOBODY = 65534
 
 
 def psql(url: str, statement: str) -> str:
-    return subprocess.run(["psql", "-XqAt", url, "-c", statement], check=True, capture_output=True, text=True).stdout.strip()
+    done = subprocess.run(["psql", "-XqAt", url, "-c", statement], check=True, capture_output=True, text=True)
+    return done.stdout.strip()
 
 
 def dump_of(url: str) -> str:
@@ -49,7 +50,7 @@ def promoted_backup_of(url: str, port: int) -> Iterator[str]:
         Path(folder).chmod(0o777)
 
         def run(program: str, *args: str) -> None:
-            command = [programs / program, "-D", "data", *args]
+            command = [str(programs / program), "-D", "data", *args]
             subprocess.run(command, cwd=folder, user=user, env={"HOME": folder}, check=True, stdout=subprocess.DEVNULL)
 
         run("pg_basebackup", "--dbname", url, "--no-sync", "--checkpoint=fast", "--write-recovery-conf")
@@ -102,7 +103,7 @@ def visit(node: Node, copy: str, hears: bool, binary: Path, caller: Paying) -> s
     node.settings["store.url"] = copy
     node.settings["cluster.secret"] = CLUSTER_SECRET if hears else "the-secret-of-another-cluster"
     node.spawn(binary)
-    eventually(lambda: None if node.request("GET", "/health").status else f"{node.name} is not up:\n{node.log()[-2000:]}")
+    eventually(lambda: None if node.request("GET", "/health").status else f"{node.name} does not answer")
 
     answered = len(caller.answered)
     sent = pay_through(node, caller)
