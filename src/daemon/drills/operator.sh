@@ -15,6 +15,10 @@ swap)
   psql -q postgres -c 'ALTER DATABASE firedrill RENAME TO firedrill_replaced;
     ALTER DATABASE firedrill_restored RENAME TO firedrill'
   ;;
+accept-loss)
+  # 0.1.1 serves any database, and lacks the flag.
+  ! ./firedrilld --help | grep -q -e --accept-loss || ./firedrilld --config firedrill.toml --accept-loss
+  ;;
 confirm-clock)
   status=$(curl -sS -o /dev/null -w '%{http_code}' -X POST -H 'Host: localhost' -H "Authorization: Bearer $TOKEN" \
     node-0:3000/netting/confirm-clock)
