@@ -11,6 +11,7 @@ import asyncio
 import json
 import resource
 import shutil
+import socket
 import subprocess
 import time
 from collections import Counter
@@ -143,8 +144,10 @@ async def flood(node: Node) -> Counter[str]:
         headers = f"host: 127.0.0.1\r\nconnection: close\r\ncontent-length: {len(body)}"
         while time.monotonic() < end:
             try:
-                reader, writer = await asyncio.open_connection("127.0.0.1", node.port)
-                writer.write(f"POST /netting/transfers HTTP/1.1\r\n{headers}\r\n\r\n{body}".encode())
+                # The event loop would open all connections before it writes to any, and the node closes silent ones.
+                connection = socket.create_connection(("127.0.0.1", node.port))
+                connection.sendall(f"POST /netting/transfers HTTP/1.1\r\n{headers}\r\n\r\n{body}".encode())
+                reader, writer = await asyncio.open_connection(sock=connection)
                 answers["busy" if b"SERVER.BUSY" in await reader.read() else "other"] += 1
                 writer.close()
             except OSError:
