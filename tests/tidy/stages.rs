@@ -33,7 +33,7 @@ const CLUSTER: Package = Package {
         ("", "convert memo scenario"),
         ("", "planning sabotage engine"),
         ("", "truth"),
-        ("oracles", "subsystem rule node gossip counters issuance netting model promises set all"),
+        ("oracles", "subsystem rule node gossip counters issuance netting promises model set all"),
         ("", "outcome digest drill"),
         ("", "explain report why shrink fuzz"),
         ("", "artifact backend compat"),

@@ -242,7 +242,7 @@ impl Draws for RandomDrills {
             .as_ref()
             .map(|_| Scenario { expects: self.kept.with_goals(&drill.expects), ..drill.clone() });
         let options = RunOptions { cancel: Some(stop.flag()), ..self.run_options(drill, *venue) };
-        let RecordedRun { mut record, reach, mut promises, .. } =
+        let RecordedRun { mut record, reach, mut promises, calls, .. } =
             play(with_goals.as_ref().unwrap_or(drill), &options, None).map_err(halt)?;
 
         // A missed goal must neither fail the drill nor outrank a violation of liveness.
@@ -256,7 +256,7 @@ impl Draws for RandomDrills {
         self.warn_of_left_out_settings(seed, drill, &mut record);
         record.close_unmasked(&waivers(drill));
 
-        let own = tested(seed, *venue, drill, &record, reach);
+        let own = tested(seed, *venue, drill, &record, reach, calls);
         let mut tested = own.shared();
         tested.goals = goals;
         promises.extend(broken_promise(seed, drill, &record));

@@ -10,6 +10,15 @@ use crate::scenario::Scenario;
 /// and floods may turn one input into dozens, and a frame of the largest size counts as a hundred.
 const INPUTS_BEYOND_EXPECTED: u64 = 1_000;
 
+/// What one call of a client may cost: the call, the answers of the store, a wake-up, and its share of a settlement.
+const INPUTS_PER_CALL: u64 = 10;
+
+/// The inputs that the drill's own clients may cause. They repeat a payment twice a second throughout an outage, which is no fault
+/// of the nodes.
+pub(crate) const fn inputs_for_calls(calls: u64) -> u64 {
+    calls.saturating_mul(INPUTS_PER_CALL)
+}
+
 /// After so many inputs, a run of this drill counts as one that never ends.
 pub(crate) fn inputs_max(scenario: &Scenario) -> u64 {
     expected_inputs(scenario, scenario.time_limit).saturating_mul(INPUTS_BEYOND_EXPECTED)

@@ -75,7 +75,6 @@ use crate::engine::turmoil::{TurmoilEngine, TurmoilOptions};
 use crate::engine::{Engine, clocks};
 use crate::oracles::Oracles;
 use crate::oracles::node::no_alarm;
-use crate::oracles::promises::monitor::Monitor;
 use crate::oracles::promises::settings::Platform;
 use crate::outcome::{Outcome, Violation};
 use crate::scenario::Scenario;
@@ -192,11 +191,9 @@ fn conduct_before<'s>(
     let digest = if options.keep_trail { Digest::with_trail() } else { Digest::new() };
     let witness_follows = witness.as_ref().is_some_and(|witness| witness.follows_traffic());
     engine.prepare(scenario);
-    let mut observer =
-        Observer::new(scenario, world, oracles, digest, options, engine.runs_whole_nodes()).before(witness);
     let has_connections = label.wire != Some("fast");
     let platform = Platform { has_connections, tick: label.tick_ms.map(Duration::from_millis) };
-    observer.promises = Monitor::new(scenario, platform);
+    let observer = Observer::new(scenario, world, oracles, digest, options, engine.runs_whole_nodes(), platform).before(witness);
     let log = Log::new(options.keep_schedule);
     if witness_follows {
         engine.record_traffic();

@@ -11,11 +11,13 @@ use firedrill::record::EventKind;
 use firedrill::scenario::Action;
 use firedrill_core::io::{Command, Event};
 use firedrill_core::issuance::event::IssuanceEvent;
+use firedrill_core::issuance::machine::Issuance;
 use firedrill_core::netting::machine::{CallId, Netting};
 use firedrill_core::placement::Placement;
 use firedrill_core::time::Instant;
 
 use super::agreement::Agreement;
+use super::budget::inputs_for_calls;
 use super::concessions::Concessions;
 use super::expect::Expectations;
 use super::happening::Lookout;
@@ -31,6 +33,7 @@ use crate::oracles::Oracles;
 use crate::oracles::model::{self, Model};
 use crate::oracles::node::{no_alarm, progress};
 use crate::oracles::promises::monitor::Monitor;
+use crate::oracles::promises::settings::Platform;
 use crate::outcome::{Violation, effort};
 use crate::scenario::model::{HostIx, Scenario, Start, StepIx};
 use crate::truth::pattern;
@@ -44,6 +47,7 @@ const CANCEL_EVERY: u32 = 1 << 12;
 #[derive(Debug)]
 pub(super) struct Observer<'s> {
     scenario: &'s Scenario,
+    platform: Platform,
     pub(super) world: World,
     pub(super) oracles: Oracles,
     pub(super) digest: Digest,
@@ -92,12 +96,14 @@ impl<'s> Observer<'s> {
         digest: Digest,
         options: &RunOptions,
         has_whole_nodes: bool,
+        platform: Platform,
     ) -> Self {
         let has_model = !scenario.oracles_off.contains_key(model::RULE.name);
         let model = has_model.then(|| Box::new(Model::new(scenario.hosts.len(), has_whole_nodes)));
 
         Self {
             scenario,
+            platform,
             world,
             oracles,
             digest,
@@ -123,7 +129,7 @@ impl<'s> Observer<'s> {
             reuses_told: 0,
             witness: None,
             calls: Calls::new(model),
-            promises: None,
+            promises: Monitor::new(scenario, platform),
             unshown: Vec::new(),
         }
     }
@@ -327,7 +333,8 @@ impl<'s> Observer<'s> {
         self.watermarks[step.host.0] = 0;
         self.world.booted(step.at, step.host, step.boot, step.node.boot_incarnation());
         if let Some(model) = &mut self.calls.model {
-            model.booted(&self.world, step.at, step.host);
+            let issuance = step.node.issuance().map(Issuance::config);
+            model.booted(&self.world, step.at, step.host, issuance, self.platform);
         }
         for reuse in &self.world.reused()[self.reuses_told..] {
             self.reach.events.insert(INCARNATION_REUSED);
@@ -456,7 +463,8 @@ impl Watch for Observer<'_> {
         }
         self.inputs += 1;
         self.bytes_sent = self.bytes_sent.saturating_add(step.bytes_sent);
-        if effort(self.inputs, self.bytes_sent) > self.inputs_max {
+        let inputs_max = self.inputs_max.saturating_add(inputs_for_calls(self.calls.next_number));
+        if effort(self.inputs, self.bytes_sent) > inputs_max {
             self.violated(progress::too_much(step.at, self.inputs, self.bytes_sent, self.scenario));
             return Flow::Stop;
         }

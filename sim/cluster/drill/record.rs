@@ -29,6 +29,8 @@ pub(crate) struct RecordedRun {
     pub(crate) label: EngineLabel,
     pub(crate) reach: Reach,
     pub(crate) promises: Vec<PromiseResult>,
+    /// How many calls its clients made, retries included.
+    pub(crate) calls: u64,
     /// The calls that `any` has drawn, each as the step that would make it.
     pub(crate) drawn_calls: Vec<(Duration, Action)>,
     /// `None` where nobody issues, and where no timeline was kept.
@@ -99,6 +101,7 @@ pub(super) fn of(conductor: Drill<'_, '_>, label: EngineLabel, seed: u64, settle
         label,
         reach,
         promises,
+        calls: observer.calls.next_number,
         drawn_calls: cluster.explorer.drawn,
         issuance,
         netting,

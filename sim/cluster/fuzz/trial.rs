@@ -7,7 +7,7 @@ use firedrill::record::Record;
 
 use super::profile::{Drill, Profile};
 use super::venue::{Mix, Venue};
-use crate::drill::budget::{expected_inputs, inputs_max};
+use crate::drill::budget::{expected_inputs, inputs_for_calls, inputs_max};
 use crate::drill::{RunError, RunOptions, play};
 use crate::outcome::Failure;
 use crate::sabotage::Sabotage;
@@ -67,12 +67,15 @@ pub(crate) fn try_drill(
     sabotage: Option<&'static Sabotage>,
 ) -> Result<Tested, RunError> {
     let run = play(scenario, &options(scenario, *venue, sabotage), None)?;
-    Ok(tested(seed, *venue, scenario, &run.record, run.reach))
+    Ok(tested(seed, *venue, scenario, &run.record, run.reach, run.calls))
 }
 
-pub(crate) fn tested(seed: u64, venue: Venue, scenario: &Scenario, record: &Record, reach: Reach) -> Tested {
+pub(crate) fn tested(seed: u64, venue: Venue, scenario: &Scenario, record: &Record, reach: Reach, calls: u64) -> Tested {
     // The recovery of a short drill can take many times as long as the drill, and its events count too.
     let span = scenario.time_limit.max(Duration::from_micros(record.end.as_micros()));
+
+    // A campaign fails a drill at a multiple of what is expected. Only the allowance for calls is to be added to that limit.
+    let for_calls = inputs_for_calls(calls) / shared::INPUTS_TIMES_MEDIAN;
 
     Tested {
         seed,
@@ -80,7 +83,7 @@ pub(crate) fn tested(seed: u64, venue: Venue, scenario: &Scenario, record: &Reco
         failure: record.failure(),
         events: record.stats.events,
         simulated_us: record.end.as_micros(),
-        expected: expected_inputs(scenario, span),
+        expected: expected_inputs(scenario, span) + for_calls,
         reach,
     }
 }

@@ -6,13 +6,12 @@ use std::time::Duration;
 use firedrill_core::netting::names::{Account, Key, SessionId};
 use firedrill_core::time::Instant;
 
+use super::deadlines::{AFTERMATH, Deadlines};
 use crate::engine::Database;
 use crate::scenario::engines::WALL_AT_START;
 use crate::scenario::model::{HostIx, StoreSpec, StoreState};
 use crate::truth::world::World;
 
-/// How long after a fault a call may still fail: it can queue behind a request that takes 10 s to time out.
-const AFTERMATH: Duration = Duration::from_secs(12);
 /// With less latency than this in each direction, no timeout expires.
 const HARMLESS_LATENCY: Duration = Duration::from_secs(1);
 /// How long a call waits for a node that is verifying its store.
@@ -69,6 +68,8 @@ pub(super) struct HostCauses {
     /// The ledger has lost one of the `recorded` transfers.
     pub(super) must_refuse: Period,
     pub(super) booted_at: Option<Instant>,
+    /// Those of its latest boot.
+    pub(super) deadlines: Deadlines,
     pub(super) stopped_at: Option<Instant>,
     is_running: bool,
     /// Whether the running boot has used a store, and so can tell a failover from a copy.
@@ -89,7 +90,8 @@ impl HostCauses {
         ![self.impaired, self.slow].iter().any(|period| period.overlaps(Instant::ZERO, Duration::ZERO))
     }
 
-    pub(super) fn boot(&mut self, at: Instant) {
+    pub(super) fn boot(&mut self, at: Instant, deadlines: Deadlines) {
+        self.deadlines = deadlines;
         self.booted_at = Some(at);
         self.is_running = true;
         self.has_served = false;
@@ -294,7 +296,7 @@ impl Causes {
             return true;
         }
 
-        let verification = verification_time(world, host);
+        let verification = own.deadlines.verified;
         let wait = world.host(host).true_time_min(VERIFICATION_WAIT);
         verification > wait && own.booted_at.is_some_and(|at| at.after(verification) >= from)
     }
@@ -336,11 +338,6 @@ impl Causes {
     pub(super) fn is_tampered(&self, key: &Key) -> bool {
         self.tampered.values().any(|keys| keys.contains(key))
     }
-}
-
-/// How long a node that has started waits at most for silent peers, before it uses its store.
-pub(super) fn verification_time(world: &World, host: HostIx) -> Duration {
-    world.host(host).facts.timing.suspicion.max(Duration::from_secs(5)) + Duration::from_millis(500)
 }
 
 /// Whether any node credits the issued supply to an account.

@@ -12,6 +12,7 @@ mod audit;
 mod books;
 mod causes;
 mod check;
+mod deadlines;
 mod fragment;
 mod metrics;
 mod reach;
@@ -28,6 +29,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use firedrill::outcome::Violation;
+use firedrill_core::config::IssuanceConfig;
 use firedrill_core::id::NodeId;
 use firedrill_core::netting::error::NettingError;
 use firedrill_core::netting::machine::{self as netting, Call};
@@ -40,10 +42,12 @@ use firedrill_runtime::node::{Cursor, SETTLE_LIMIT};
 use self::audit::Audits;
 use self::books::Books;
 use self::causes::{Causes, Period};
+use self::deadlines::Deadlines;
 use self::metrics::Tally;
 use self::reports::Reports;
 use self::roster::TakeoverModel;
 use self::timers::Timers;
+use super::promises::settings::{Platform, Settings};
 use super::rule::{Rule, violation};
 use crate::engine::api::{CallNumber, Operation, Reply, Response};
 use crate::engine::{Database, ExtraFault, Fault, Loss, OwnFault, StoreFault, Transaction, call_words};
@@ -172,14 +176,23 @@ impl Model {
         Self { causes: Causes::new(hosts), boots, has_whole_nodes, ..Self::default() }
     }
 
-    pub(crate) fn booted(&mut self, world: &World, at: Instant, host: HostIx) {
+    pub(crate) fn booted(
+        &mut self,
+        world: &World,
+        at: Instant,
+        host: HostIx,
+        issuance: Option<&IssuanceConfig>,
+        platform: Platform,
+    ) {
         let lists = world.placement(host).iter().map(|list| list.nodes().to_vec()).collect();
 
         // On the event engine, a command at time 0 reaches a node before the step that boots it.
         let reports = std::mem::take(&mut self.boots[host.0].reports);
         self.boots[host.0] =
             Boot { lists, reports, has_takeover: self.takeover.is_enabled, ..Boot::default() };
-        self.causes.hosts[host.0].boot(at);
+
+        let settings = Settings::of_boot(&world.host(host).facts, issuance, platform);
+        self.causes.hosts[host.0].boot(at, Deadlines::new(&settings));
     }
 
     pub(crate) fn fault(&mut self, at: Instant, fault: &Fault) {
@@ -305,7 +318,7 @@ impl Model {
         }
 
         if at.since(stopped_at) >= SETTLE_LIMIT {
-            let may_be_verifying = stopped_at.since(booted_at) < causes::verification_time(world, host);
+            let may_be_verifying = stopped_at.since(booted_at) < causes.deadlines.verified;
             if may_be_verifying || causes.slow.overlaps(booted_at, Duration::ZERO) {
                 return Ok(());
             }

@@ -11,25 +11,17 @@ use firedrill_core::id::NodeId;
 use firedrill_core::time::Instant;
 
 use super::Model;
-use super::causes::verification_time;
 use super::check::Check;
+use super::deadlines::{LATE_REPORT_AGE_MAX, REPORT_AGE_MAX};
 use super::views::Views;
+use crate::oracles::promises::settings::HEARTBEAT;
 use crate::scenario::engines::TAKEOVER_AFTER;
 use crate::scenario::model::HostIx;
 use crate::truth::broken::span;
 use crate::truth::world::World;
 
-/// By then a node that is cut off from a majority is off the list, if the suspicion timeout is at most [`SUSPICION_MAX`].
-const DEADLINE: Duration = Duration::from_secs(15);
-const SUSPICION_MAX: Duration = Duration::from_secs(5);
-/// How old a report can be when it takes effect, on a store that answers promptly.
-const REPORT_AGE_MAX: Duration = Duration::from_secs(3);
-/// The same on a store that is slow or fails, where a heartbeat can arrive after its sender has given up.
-const LATE_REPORT_AGE_MAX: Duration = Duration::from_secs(15);
 /// A node reads its view a moment after the commit by which it measures the time.
 const MEASURING_ERROR: Duration = Duration::from_millis(100);
-/// A node reports a peer only if it has lacked it at several heartbeats in a row, which are at least this far apart.
-const HEARTBEAT_INTERVAL: Duration = Duration::from_millis(500);
 
 fn host_of(world: &World, node: &NodeId) -> HostIx {
     let place = world.hosts().iter().position(|host| host.facts.id == *node);
@@ -68,10 +60,11 @@ impl Model {
         let host = host_of(world, node);
         let window = self.report_age_max(world, at);
 
-        // A node measures the timeout by the store's clock, which may differ from true time unless that node is calm.
+        // A node measures the timeout by the store's clock, which may differ from true time unless that node is calm. In any
+        // case it reports only a peer that it has lacked at two heartbeats in a row.
         let may_report = |observer: HostIx, peer: HostIx| {
             let is_exact = self.is_host_calm(world, observer, at, TAKEOVER_AFTER + window);
-            let least = if is_exact { TAKEOVER_AFTER - MEASURING_ERROR } else { HEARTBEAT_INTERVAL };
+            let least = if is_exact { TAKEOVER_AFTER - MEASURING_ERROR } else { HEARTBEAT };
             views.has_lacked(observer, peer, at, window, least)
         };
 
@@ -95,7 +88,7 @@ impl Model {
         let causes = &self.causes.hosts[host.0];
         let is_old = causes
             .booted_at
-            .is_some_and(|booted| booted.after(verification_time(world, host) + window) <= at);
+            .is_some_and(|booted| booted.after(causes.deadlines.verified + window) <= at);
         let has_right_clock = world.host(host).true_time(window) <= window;
         let is_running = world.host(host).running().is_some() && causes.stopped_at.is_none();
         is_old && is_running && has_right_clock && self.boots[host.0].has_takeover
@@ -146,7 +139,11 @@ impl Model {
     /// No listed node has been cut off from a majority for longer than the deadline.
     pub(super) fn check_deadline(&self, world: &World, at: Instant) -> Check {
         let hosts = || (0..world.hosts().len()).map(HostIx);
-        let is_cut = |one: HostIx, other: HostIx| world.cut_for(one, other, at) >= DEADLINE;
+
+        // The most patient node decides, and frames that were under way at the cut can still arrive.
+        let longest = self.causes.hosts.iter().map(|causes| causes.deadlines.unreachable).max();
+        let deadline = longest.unwrap_or_default() + world.frame_delay_max();
+        let is_cut = |one: HostIx, other: HostIx| world.cut_for(one, other, at) >= deadline;
 
         // In a large cluster, gossip finds its way around a cut.
         if world.quiet_since().is_some() || world.is_large() || self.takeover.list_age(at) < REPORT_AGE_MAX {
@@ -154,10 +151,7 @@ impl Model {
         }
 
         let list = self.takeover.list();
-        let is_steady = |host: &HostIx| {
-            self.has_run_for(world, at, *host, DEADLINE - TAKEOVER_AFTER)
-                && world.host(*host).facts.timing.suspicion <= SUSPICION_MAX
-        };
+        let is_steady = |host: &HostIx| self.has_run_for(world, at, *host, deadline.saturating_sub(TAKEOVER_AFTER));
         let steady: Vec<HostIx> = list.iter().map(|node| host_of(world, node)).filter(is_steady).collect();
 
         for &host in &steady {
@@ -176,8 +170,8 @@ impl Model {
                     .iter()
                     .all(|other| !views.were_apart(*one, *other, at, TAKEOVER_AFTER + REPORT_AGE_MAX))
             };
-            if majority.iter().all(is_whole) && self.is_calm(world, at, DEADLINE) {
-                let why = format!("it has been cut off from a majority of the list for {}", span(DEADLINE));
+            if majority.iter().all(is_whole) && self.is_calm(world, at, deadline) {
+                let why = format!("it has been cut off from a majority of the list for {}", span(deadline));
                 return Err((format!("leaves {} in the node list", world.name(host)), why));
             }
         }

@@ -21,18 +21,19 @@ use firedrill_core::wire::Reject;
 use firedrill_runtime::MemberEvent;
 use serde_json::json;
 
-use super::causes::{credits, verification_time};
+use super::causes::{Period, credits};
 use super::check::{Check, same};
 use super::{Judgement, Model, broken, fragment};
 use crate::engine::api::{Observation, Status};
 use crate::engine::dialect::INVALID_ENTRIES;
 use crate::engine::{Cause, Step};
+use crate::oracles::promises::settings::PATIENCE;
 use crate::scenario::model::HostIx;
 use crate::truth::look::Changed;
 use crate::truth::world::World;
 
-/// How soon health has to follow a change of the store.
-const HEALTH_DELAY: Duration = Duration::from_secs(15);
+/// The scan for altered balances reads this many accounts in a second.
+const ACCOUNTS_PER_SECOND: u64 = 64;
 
 fn statuses(members: &[MemberView]) -> BTreeMap<&NodeId, MemberStatus> {
     members.iter().map(|member| (&member.id, member.status)).collect()
@@ -156,8 +157,8 @@ impl Model {
         let was_paused =
             causes.booted_at.is_some_and(|booted_at| causes.paused.overlaps(booted_at, Duration::ZERO));
         if causes.stopped_at.is_none() && !was_paused {
-            boot.timers.check_caught_up(&world.host(host).facts, status)?;
-            boot.timers.check_standstill(status)?;
+            boot.timers.check_caught_up(&world.host(host).facts, &causes.deadlines, status)?;
+            boot.timers.check_standstill(&causes.deadlines, status)?;
         }
 
         self.check_health(world, at, host, status)
@@ -174,8 +175,10 @@ impl Model {
 
         let has_netting = world.host(host).facts.netting.is_some();
         let uptime = causes.booted_at.map_or(Duration::ZERO, |booted_at| at.since(booted_at));
-        let is_sound = uptime > verification_time(world, host)
-            && !self.causes.explain_failure(world, host, at, HEALTH_DELAY)
+        let deadlines = &causes.deadlines;
+        let true_time = |span| world.host(host).true_time(span);
+        let is_sound = uptime > deadlines.verified
+            && !self.causes.explain_failure(world, host, at, true_time(deadlines.recovered))
             && !self.may_be_out_of_service(world, at, host);
 
         let core = &status.core;
@@ -204,16 +207,22 @@ impl Model {
             )?;
         }
 
-        let had_time = uptime > HEALTH_DELAY && !causes.paused.overlaps(at, HEALTH_DELAY);
-        if had_time && causes.unwritable.age(at) > HEALTH_DELAY && !causes.slow.overlaps(at, HEALTH_DELAY * 2)
-        {
+        // Whether the node has been running, and a condition has held, for longer than a deadline.
+        let is_overdue = |condition: Period, deadline| {
+            let deadline = true_time(deadline);
+            uptime.min(condition.age(at)) > deadline && !causes.paused.overlaps(at, deadline)
+        };
+
+        // The answer to a slow heartbeat can arrive long after the store has stopped taking writes.
+        let was_slow = causes.slow.overlaps(at, true_time(deadlines.unwritable + PATIENCE));
+        if is_overdue(causes.unwritable, deadlines.unwritable) && !was_slow {
             same(
                 "its ability to commit on a store that takes no writes",
                 status.commit_problem.is_none(),
                 false,
             )?;
         }
-        if had_time && causes.wrong_store.age(at) > HEALTH_DELAY {
+        if is_overdue(causes.wrong_store, deadlines.wrong_store) {
             same("its ability to commit on the wrong store", status.commit_problem.is_none(), false)?;
             if causes.is_prompt() && self.causes.crashed_at.is_none() {
                 same("a fault of the wrong store in its health", store["faults"] != json!([]), true)?;
@@ -227,8 +236,7 @@ impl Model {
                 }
             }
         }
-        if had_time
-            && causes.must_refuse.age(at) > HEALTH_DELAY
+        if is_overdue(causes.must_refuse, deadlines.loss)
             && causes.is_prompt()
             && !self.causes.has_redirected()
         {
@@ -255,8 +263,7 @@ impl Model {
         }
 
         let used = used_capacity(world, host, core);
-        if self.boots[host.0].exhausted.age(at) > HEALTH_DELAY
-            && had_time
+        if is_overdue(self.boots[host.0].exhausted, deadlines.exhausted)
             && causes.is_prompt()
             && world.first_fault().is_none()
         {
@@ -269,12 +276,12 @@ impl Model {
 
         // Whether credits go on depends on the issuance, which any fault can hold up.
         let credits_may_stop = credits(world) && (world.first_fault().is_some() || used >= 99);
-        if !self.causes.frozen.overlaps(at, HEALTH_DELAY) && !credits_may_stop {
+        let scan = Duration::from_secs(self.books.statements.len() as u64 / ACCOUNTS_PER_SECOND);
+        if !self.causes.frozen.overlaps(at, true_time(deadlines.frozen + scan)) && !credits_may_stop {
             same("the problem of its netting", status.netting_problem, None)?;
         }
-        if had_time
+        if is_overdue(self.causes.frozen, deadlines.frozen + scan)
             && causes.is_prompt()
-            && self.causes.frozen.age(at) > HEALTH_DELAY
             && self.causes.ever_frozen.len() == 1
         {
             same("its frozen accounts", &netting["frozen_accounts"], &json!(1))?;

@@ -7,10 +7,11 @@
 use std::time::Duration;
 
 use firedrill_core::io::Event;
-use firedrill_core::issuance::window::{Window, Z};
+use firedrill_core::issuance::window::Window;
 use firedrill_core::time::Instant;
 
 use super::check::{Check, same};
+use super::deadlines::Deadlines;
 use crate::engine::Step;
 use crate::engine::api::Status;
 use crate::truth::world::HostFacts;
@@ -46,7 +47,7 @@ impl Timers {
     }
 
     /// A node catches up in three rounds with a peer, or gives up after the suspicion timeout.
-    pub(super) fn check_caught_up(&self, facts: &HostFacts, status: &Status) -> Check {
+    pub(super) fn check_caught_up(&self, facts: &HostFacts, deadlines: &Deadlines, status: &Status) -> Check {
         let uptime = self.age(self.booted_at);
         let timing = facts.timing;
         // With one seed, that seed may be the node itself.
@@ -55,13 +56,13 @@ impl Timers {
         if expects_peers && uptime < timing.suspicion && self.age(self.first_peer_at) < timing.push {
             return same("its readiness before it can have caught up", status.is_ready, false);
         }
-        if uptime > timing.suspicion + timing.push * 5 {
+        if uptime > deadlines.caught_up {
             return same("having caught up, long after its start,", status.core.has_caught_up(), true);
         }
         Ok(())
     }
 
-    pub(super) fn check_standstill(&self, status: &Status) -> Check {
+    pub(super) fn check_standstill(&self, deadlines: &Deadlines, status: &Status) -> Check {
         let Some(issuance) = status.core.issuance() else { return Ok(()) };
         let details = &status.health["components"]["cluster:issuance"]["details"];
         let is_reported = !details["standstill"].is_null();
@@ -77,13 +78,11 @@ impl Timers {
             silence.clamp(least, most).as_millis(),
         )?;
 
-        let ticks = Z(config.silence_z.0.max(config.boot_grace_z.0) + config.check_z.0 + config.pull_z.0);
-        let failover = ticks.duration() + Duration::from_millis(config.probe_timeout_ms);
-        let is_due = silence > failover;
+        let is_due = silence > deadlines.standstill;
 
         // An issuer that is sealing right now has nothing to report. The margin allows for rounding.
         if (is_due && issuance.role_at_last().is_issuer())
-            || silence.abs_diff(failover) < Duration::from_millis(1)
+            || silence.abs_diff(deadlines.standstill) < Duration::from_millis(1)
         {
             return Ok(());
         }

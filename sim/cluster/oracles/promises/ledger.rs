@@ -9,13 +9,12 @@ use firedrill_core::time::Instant;
 use firedrill_runtime::node::backend::in_memory::find_transfer;
 
 use super::host_set::HostSet;
+pub(super) use super::settings::PATIENCE;
 use super::settings::{Settings, millis, seconds};
 use crate::engine::api::CallNumber;
 use crate::engine::{Database, ExtraFault, Loss, StoreFault, Transaction};
 use crate::scenario::model::{HostIx, StoreSpec, StoreState};
 
-/// How long a node waits for an answer of the store.
-pub(super) const PATIENCE: Duration = seconds(10);
 /// A store that is away refuses at once, so silence takes a latency. Each way is drawn up to this much, which answers one request in a
 /// million within 5 s.
 pub(super) const SILENT: Duration = seconds(3_600);

@@ -8,11 +8,16 @@ use firedrill_core::issuance::window::Z;
 
 use crate::scenario::Folding;
 use crate::scenario::model::{Host, LinkSpec, Scenario};
+use crate::truth::host::HostFacts;
 use firedrill_core::time::{Instant, micros};
 
 /// The manual's numbers are repeated here. If they came from the core, a wrong constant would move its own deadline.
 const REDIAL: Duration = Duration::from_millis(4_400);
 const SMALL_CLUSTER_MAX: usize = 8;
+/// How long a node waits for an answer of the store.
+pub(crate) const PATIENCE: Duration = seconds(10);
+/// The time between two heartbeats of take-over, which is how long a node may go by an outdated list.
+pub(crate) const HEARTBEAT: Duration = millis(500);
 
 pub(super) const fn seconds(seconds: u64) -> Duration {
     Duration::from_secs(seconds)
@@ -66,6 +71,21 @@ impl Settings {
         }
     }
 
+    /// The settings of one boot of any host. It counts as having peers, since it cannot know that none will come.
+    ///
+    /// L is zero, because faults change it: the caller adds the delay that it has seen.
+    pub(crate) fn of_boot(facts: &HostFacts, issuance: Option<&IssuanceConfig>, platform: Platform) -> Self {
+        Self {
+            platform,
+            hosts: 2,
+            push: facts.timing.push,
+            suspicion: facts.timing.suspicion,
+            delay: Duration::ZERO,
+            issuance: issuance.cloned(),
+            netting: facts.netting.clone(),
+        }
+    }
+
     pub(super) const fn has_whole_nodes(&self) -> bool {
         self.platform.tick.is_some()
     }
@@ -94,6 +114,16 @@ impl Settings {
         let rounds = if self.is_large() { rounds + 12 } else { rounds };
         let redial = if self.platform.has_connections { REDIAL } else { Duration::ZERO };
         (self.round() + self.delay) * rounds + redial
+    }
+
+    /// From its boot until a node that sees no peer stops waiting to catch up.
+    pub(crate) fn ready_alone(&self) -> Duration {
+        self.suspicion + self.round()
+    }
+
+    /// From the moment at which it sees a peer until a node has caught up.
+    pub(crate) fn ready_with_peer(&self) -> Duration {
+        self.round() * 3
     }
 
     /// A probe has to come back in time, and a slower network makes healthy nodes suspect.
@@ -136,6 +166,11 @@ impl Settings {
 
     pub(super) fn probe(&self) -> Duration {
         millis(self.issuance.as_ref().map_or(0, |issuance| issuance.probe_timeout_ms))
+    }
+
+    /// For how long the tip may stay the same before that is a standstill.
+    pub(crate) fn standstill(&self) -> Duration {
+        self.silence().max(self.grace()) + self.check() + self.pull() + self.probe()
     }
 
     pub(super) fn epoch(&self) -> Duration {

@@ -19,3 +19,9 @@ pub(crate) const SECTIONS: [(&str, &[Promise]); 9] = [
 pub(crate) fn promises() -> impl Iterator<Item = &'static Promise> + Clone {
     SECTIONS.iter().flat_map(|(_, promises)| *promises)
 }
+
+/// The row with this name, for its deadline.
+pub(crate) fn promise(name: &str) -> &'static Promise {
+    let row = promises().find(|promise| promise.name == name);
+    row.unwrap_or_else(|| panic!("no promise is named {name}"))
+}

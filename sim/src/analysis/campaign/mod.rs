@@ -34,6 +34,8 @@ pub(crate) use self::promises::PromiseRow;
 #[doc(hidden)]
 pub use self::promises::{PromiseResult, Promises, Timing};
 pub(crate) use self::rate::{measure, seeds_unmeasured};
+#[doc(hidden)]
+pub use self::report::INPUTS_TIMES_MEDIAN;
 pub(crate) use self::report::{CRASH_POINT, PROGRESS};
 pub use self::report::{FORMAT, GOALS_FROM_SEEDS, MergeError, Report, Terms, Totals};
 pub use self::storage::StorageFaults;

@@ -33,7 +33,8 @@ pub const GOALS_FROM_SEEDS: u64 = 5_000;
 pub const FORMAT: u32 = 1;
 /// A seed whose drill handles this many times the inputs of the median one, relative to its size, is reported as a
 /// failure.
-const INPUTS_TIMES_MEDIAN: u64 = 100;
+#[doc(hidden)]
+pub const INPUTS_TIMES_MEDIAN: u64 = 100;
 /// The pace of an idle cluster.
 const IDLE_TENTHS: u64 = 10;
 /// How many of the busiest seeds are kept.

@@ -286,7 +286,7 @@ fn ready_after_start(facts: &Facts, host: HostIx) -> Option<Due> {
 
     let due = Due::new(process.booted_at, process.has_caught_up);
     match process.met_peer_at {
-        None => Some(due.plus(facts.settings.suspicion)),
+        None => Some(due.plus(facts.settings.ready_alone() - facts.settings.round())),
         // A round counts only with a peer in view, and one round ends the wait of a node that is alone again.
         Some(met_at)
             if facts.gossip.changed_at <= met_at
@@ -294,7 +294,7 @@ fn ready_after_start(facts: &Facts, host: HostIx) -> Option<Due> {
                 && facts.is_plain()
                 && !facts.is_cut() =>
         {
-            Some(Due { since: met_at, ..due }.plus(facts.settings.round() * 2))
+            Some(Due { since: met_at, ..due }.plus(facts.settings.ready_with_peer() - facts.settings.round()))
         }
         Some(_) => None,
     }

@@ -113,13 +113,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         situation: stand_still,
         check: Check::Within(Timed {
             formula: "max(`silence_z`, `boot_grace_z`) + `check_z` + `pull_z` + `probe_timeout_ms` + p",
-            span: |settings| {
-                settings.silence().max(settings.grace())
-                    + settings.check()
-                    + settings.pull()
-                    + settings.probe()
-                    + settings.round()
-            },
+            span: |settings| settings.standstill() + settings.round(),
             due: standstill_reported,
         }),
     },

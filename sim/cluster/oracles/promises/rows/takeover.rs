@@ -13,7 +13,7 @@ use crate::oracles::promises::facts::Facts;
 use crate::oracles::promises::host_set::HostSet;
 use crate::oracles::promises::ledger::STEADY;
 use crate::oracles::promises::row::{Check, Due, Evidence, Needs, Paying, Promise, Timed};
-use crate::oracles::promises::settings::{Settings, millis, seconds};
+use crate::oracles::promises::settings::{HEARTBEAT, Settings, millis, seconds};
 use crate::oracles::promises::situation::{Situation, ms, store};
 use crate::planning::planned::one;
 use crate::scenario::catalog::{action, on};
@@ -23,9 +23,6 @@ use crate::scenario::model::{HostIx, Target};
 const TAKEOVER: &str = "docs/cluster/netting.md, Take-over";
 const UNREACHABLE: &str = "docs/cluster/netting.md, Unreachable nodes";
 const PAIR: Needs = Needs::netting(2..=4, Paying::Takeover);
-
-/// How long a node may go by an outdated list.
-const HEARTBEAT: Duration = millis(500);
 
 pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
