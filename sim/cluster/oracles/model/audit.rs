@@ -7,7 +7,7 @@ use std::sync::Arc;
 use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::issuance::machine::Issuance;
 use firedrill_core::issuance::row::{Fields, Row};
-use firedrill_core::issuance::window::Window;
+use firedrill_core::issuance::window::{Window, Z};
 use firedrill_runtime::node::AuditReport;
 
 use super::check::{Check, same};
@@ -42,8 +42,9 @@ impl Audits {
         same("its supply", report.audit.supply, supply(&rows, Window(u64::MAX)))?;
 
         let config = issuance.config();
-        let settled =
-            report.up_to.map(|tip| Window(tip.0.saturating_sub(config.silence_z.0.div_ceil(config.width))));
+        let standing_z = Z::within(issuance.silence()).0;
+        let young_windows = config.silence_z.0.saturating_sub(standing_z).div_ceil(config.width);
+        let settled = report.up_to.map(|tip| Window(tip.0.saturating_sub(young_windows)));
         same(
             "the supply that it credits",
             issuance.lasting_supply(),

@@ -294,12 +294,16 @@ impl Issuance {
         (self.rules.audit)(&mut self.spine.durable_streaks().filter_map(|entry| entry.up_to(tip)))
     }
 
-    /// What was issued up to one silence before the tip; none if the rows are not plausible. Only a partition that lasts
+    /// What the rows that are at least `silence_z` old have issued; none if the rows are not plausible. Only a partition that lasts
     /// longer can still change it.
+    ///
+    /// A row is as old as its distance from the tip, plus the time for which the tip has not risen. No wall clock is involved.
     pub fn lasting_supply(&self) -> Option<Decimal> {
         let tip = self.spine.durable_tip()?;
-        let silence = self.config.silence_z.0.div_ceil(self.config.width.max(1));
-        let last = Window(tip.0.saturating_sub(silence));
+
+        // Rows must age while issuance stands still, or the last ones before a standstill would never be credited.
+        let too_young_z = self.config.silence_z.0.saturating_sub(Z::within(self.silence()).0);
+        let last = Window(tip.0.saturating_sub(too_young_z.div_ceil(self.config.width.max(1))));
         let rows = self.spine.winning_streaks().map_while(|entry| entry.up_to(last));
         (self.rules.audit)(&mut { rows }).ok().map(|audit| audit.supply)
     }

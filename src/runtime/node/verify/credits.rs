@@ -36,7 +36,7 @@ pub(super) async fn watch(
     loop {
         sleep(PAUSE).await;
         let Ok(credited) = ledger.credited(&credit).await else { continue };
-        let Some((supply, lag)) = supply_and_lag(&cluster) else { continue };
+        let Some(Supply { due: supply, credited_max }) = supply(&cluster) else { continue };
         if std::mem::replace(&mut last_credited, credited) != credited {
             unchanged_since = Instant::now();
         }
@@ -44,8 +44,7 @@ pub(super) async fn watch(
         // The rows of this node may be behind while another node goes on crediting.
         let nodes = cluster.netting(|netting| netting.placement().nodes().to_vec()).unwrap_or_default();
         let has_stopped = nodes.len() == 1 || unchanged_since.elapsed() > CREDIT_PAUSE * 2;
-        let is_ahead =
-            credited.is_some_and(|credited| credited.units().saturating_sub(supply.units()) > lag.units());
+        let is_ahead = credited.is_some_and(|credited| credited > credited_max);
 
         let fault = if credited.is_none() || supply > capacity(credit.places) {
             Some(Fault::CurrencyExhausted)
@@ -81,15 +80,28 @@ fn is_issuer_gone(cluster: &ClusterHandle, nodes: &[NodeId]) -> bool {
     is_gone.unwrap_or(false)
 }
 
-/// The supply that this node would credit, and by how much a healthy node may lag. None while it is fetching rows.
-fn supply_and_lag(cluster: &ClusterHandle) -> Option<(Decimal, Decimal)> {
+struct Supply {
+    /// What this node would credit.
+    due: Decimal,
+    /// The most that the ledger can have credited, unless rows are lost.
+    credited_max: Decimal,
+}
+
+/// None while the node is fetching rows.
+fn supply(cluster: &ClusterHandle) -> Option<Supply> {
     cluster.issuance(|issuance| {
         if !issuance.is_caught_up() || issuance.missing_rows() > 0 {
             return None;
         }
 
+        // A healthy node may lag behind the one that credits.
         let config = issuance.config();
         let lag = config.rate.checked_mul(config.silence_z.0).unwrap_or(Decimal::MAX);
-        Some((issuance.lasting_supply().unwrap_or_default(), lag))
+        let due = issuance.lasting_supply().unwrap_or_default();
+        let of_peers = due.checked_add(lag).unwrap_or(Decimal::MAX);
+
+        // After a restart the latest rows count as young again, though they may be credited. One of them can cover many windows.
+        let of_all_rows = issuance.audit().map_or(Decimal::ZERO, |audit| audit.supply);
+        Some(Supply { due, credited_max: of_peers.max(of_all_rows) })
     })?
 }
