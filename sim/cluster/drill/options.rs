@@ -32,7 +32,7 @@ pub struct RunOptions {
     /// Keep a timeline.
     pub timeline: bool,
     /// The run fails after this many handled inputs: a cluster that endlessly exchanges messages never ends by itself.
-    /// Sent data counts too, by its size ([`effort`](crate::outcome::effort)).
+    /// Sent data counts too, by its size ([`effort`](crate::outcome::effort)). Each call of a client raises the limit by a few inputs.
     pub inputs_max: Option<u64>,
     /// Gives the run another future from a moment on.
     pub branch: Option<Branch>,

@@ -86,9 +86,8 @@ impl Model {
     /// Whether a node has taken part in take-over for so long that its peers know it, and its verification is over.
     fn has_run_for(&self, world: &World, at: Instant, host: HostIx, window: Duration) -> bool {
         let causes = &self.causes.hosts[host.0];
-        let is_old = causes
-            .booted_at
-            .is_some_and(|booted| booted.after(causes.deadlines.verified + window) <= at);
+        let is_old =
+            causes.booted_at.is_some_and(|booted| booted.after(causes.deadlines.verified + window) <= at);
         let has_right_clock = world.host(host).true_time(window) <= window;
         let is_running = world.host(host).running().is_some() && causes.stopped_at.is_none();
         is_old && is_running && has_right_clock && self.boots[host.0].has_takeover
@@ -151,7 +150,8 @@ impl Model {
         }
 
         let list = self.takeover.list();
-        let is_steady = |host: &HostIx| self.has_run_for(world, at, *host, deadline.saturating_sub(TAKEOVER_AFTER));
+        let is_steady =
+            |host: &HostIx| self.has_run_for(world, at, *host, deadline.saturating_sub(TAKEOVER_AFTER));
         let steady: Vec<HostIx> = list.iter().map(|node| host_of(world, node)).filter(is_steady).collect();
 
         for &host in &steady {

@@ -32,7 +32,7 @@ use crate::scenario::model::HostIx;
 use crate::truth::look::Changed;
 use crate::truth::world::World;
 
-/// The scan for altered balances reads this many accounts in a second.
+/// The scan for altered balances reads at least this many accounts in a second.
 const ACCOUNTS_PER_SECOND: u64 = 64;
 
 fn statuses(members: &[MemberView]) -> BTreeMap<&NodeId, MemberStatus> {

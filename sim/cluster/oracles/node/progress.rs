@@ -2,7 +2,7 @@
 //!
 //! A machine that answers every answer, or whose wake-up is due again at once, would never let a simulation end, and
 //! one whose documents grow without limit would end too late for anybody. A run with a limit on inputs and bytes
-//! reports exceeding it under the same rule.
+//! reports exceeding it under the same rule. The promises cannot replace it, because their deadlines expire only if time advances.
 
 use std::time::Duration;
 

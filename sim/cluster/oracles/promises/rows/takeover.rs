@@ -80,7 +80,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         needs: Needs::netting(3..=5, Paying::Takeover),
         situation: isolate_a_node,
         check: Check::Within(Timed {
-            formula: "S + L + T + 2 s",
+            formula: "S + L + T + 2 s, or 2 s after a stopped node is removed",
             span: |settings| settings.suspicion + settings.delay + removal(settings),
             due: unreachable_node_removed,
         }),
@@ -282,7 +282,14 @@ fn unreachable_node_removed(facts: &Facts, host: HostIx) -> Option<Due> {
     let due = removed(facts, host, facts.running, since)?;
     let fails_probes =
         facts.process(host).health.as_ref().is_none_or(|health| !health.can_commit && !health.is_ready);
-    Some(Due { holds: due.holds && fails_probes, ..due })
+
+    // Until a stopped node is removed, it counts towards the majority that the others need.
+    let clients = facts.ledger.clients.iter().enumerate();
+    let stopped = clients.filter(|(node, _)| !facts.running.contains(HostIx(*node)));
+    let outvoted_at = stopped.map(|(_, client)| client.unlisted_at).max().unwrap_or(Instant::ZERO);
+    let reported_at = due.since.after(facts.settings.suspicion + facts.settings.delay + TAKEOVER_AFTER);
+
+    Some(Due { holds: due.holds && fails_probes, ..due }.plus(outvoted_at.since(reported_at)))
 }
 
 fn evicted_node_removed(facts: &Facts, host: HostIx) -> Option<Due> {
