@@ -48,6 +48,35 @@ from = "1min 50s"
 lease = { holder = "a", on = "b" }
 "#;
 
+/// The writer of s0 is killed, and nothing closes its session: the next payment is for another scope, and there are no sweeps.
+const ORPHAN: &str = r#"name = "orphan"
+time_limit = "70s"
+nodes.count = 1
+config.netting = {}
+step = [
+  { at = "1s", call = { op = "record", scope = "s0", payer = "external:bank", payee = "wallet:ann", amount = 100 } },
+  { at = "2s", kill = "a", for = "1s" },
+  { at = "4s", call = { op = "record", scope = "s1", payer = "external:bank", payee = "wallet:bob", amount = 1 } },
+]
+expect = [{ by = "69s", balance = { account = "wallet:ann", equals = 100 } }]
+"#;
+
+/// The session of a node that take-over has removed is swept, but later than the file expects. Issued currency is credited.
+const TAKEN_OVER: &str = r#"name = "taken-over"
+time_limit = "35s"
+nodes.count = 2
+config.issuance = { issuer = "b", silence_z = 9, check_z = 1, pull_z = 1 }
+config.netting.epoch_max_age_ms = 20000
+config.netting.sweep = { settle_older_than_ms = 40000, every_ms = 4000 }
+config.netting.credit = { account = "wallet:treasury", currency = "GLD" }
+step = [
+  { at = "0s", takeover = true },
+  { at = "3s", call = { op = "record", on = "a", scope = "s4", payer = "external:bank", payee = "wallet:ann", amount = 100 } },
+  { at = "4s", kill = "a" },
+]
+expect = [{ by = "33s", balance = { account = "wallet:ann", currency = "EUR", equals = 100 } }]
+"#;
+
 fn firedrill(verb: &str, arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_firedrill"))
         .arg(verb)
@@ -101,6 +130,21 @@ fn a_failed_expectation_is_told_with_the_beliefs_at_its_decision() {
 fn an_issuer_that_was_replaced_is_told_with_the_election_and_who_holds_the_lease() {
     let text = told(&[&file("replaced.toml", REPLACED)], 1);
     insta::assert_snapshot!(portable(text.split_once("What failed").expect("it failed").1));
+}
+
+#[test]
+fn a_failure_of_the_netting_is_told_with_its_sessions_sweeps_node_list_and_credits() {
+    let state = |name: &str, drill: &str| {
+        let text = told(&[&file(name, drill)], 1);
+        let (_, state) = text.split_once("State of the nodes").expect("it has a moment");
+        state
+            .split_once("the expectation is decided")
+            .expect("the events end with the failure")
+            .0
+            .trim_end()
+            .to_owned()
+    };
+    insta::assert_snapshot!([state("orphan.toml", ORPHAN), state("taken-over.toml", TAKEN_OVER)].join("\n"));
 }
 
 #[test]

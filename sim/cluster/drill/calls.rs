@@ -80,6 +80,9 @@ impl Observer<'_> {
         // An eviction or a crash can also change the list, between two heartbeats.
         if let Observation::Heartbeat(commit) = &observation {
             self.calls.shared_list = commit.after.roster.list.as_ref().map(|list| list.placement.clone());
+            if let Some(witness) = self.witness() {
+                witness.heartbeat(at, host, commit);
+            }
         }
 
         if let (Some(witness), Observation::Response(number, response)) = (self.witness(), &observation) {

@@ -193,7 +193,9 @@ fn conduct_before<'s>(
     engine.prepare(scenario);
     let has_connections = label.wire != Some("fast");
     let platform = Platform { has_connections, tick: label.tick_ms.map(Duration::from_millis) };
-    let observer = Observer::new(scenario, world, oracles, digest, options, engine.runs_whole_nodes(), platform).before(witness);
+    let observer =
+        Observer::new(scenario, world, oracles, digest, options, engine.runs_whole_nodes(), platform)
+            .before(witness);
     let log = Log::new(options.keep_schedule);
     if witness_follows {
         engine.record_traffic();

@@ -11,7 +11,7 @@ use std::time::Duration;
 use firedrill::scenario::{Action, StepIx};
 use firedrill_core::time::Instant;
 
-use crate::engine::api::{CallNumber, Operation, Response};
+use crate::engine::api::{CallNumber, HeartbeatCommit, Operation, Response};
 use crate::engine::{Engine, Fault, Loss, Passage, Step, Transaction};
 use crate::outcome::Violation;
 use crate::scenario::model::HostIx;
@@ -49,6 +49,10 @@ pub trait Witness: fmt::Debug {
 
     /// The store of the netting carried out a transaction. Nobody has judged it yet.
     fn transacted(&mut self, _transaction: &Transaction<'_>) {}
+
+    /// The store has committed a heartbeat of take-over. Nobody has judged it yet.
+    #[doc(hidden)]
+    fn heartbeat(&mut self, _at: Instant, _host: HostIx, _commit: &HeartbeatCommit) {}
 
     /// A client makes a call.
     #[doc(hidden)]

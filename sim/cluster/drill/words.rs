@@ -19,6 +19,11 @@ pub(crate) fn moment(at: Instant) -> String {
     time(at.since(Instant::ZERO))
 }
 
+/// A moment to the millisecond: what happened within one happened together.
+pub(crate) fn moment_to_millisecond(at: Instant) -> String {
+    moment(Instant::from_micros(at.as_micros() / 1_000 * 1_000))
+}
+
 /// Host names, comma-separated; `nobody` for none.
 pub(super) fn hosts(scenario: &Scenario, hosts: &[HostIx]) -> String {
     list(hosts.iter().map(|&host| host_name(scenario, host)))

@@ -85,3 +85,21 @@ pub struct About {
     /// Since when frames of it were cut off, in microseconds of the run.
     pub cut_since_us: Option<u64>,
 }
+
+/// One thing, and who says what of it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Topic {
+    /// The thing.
+    pub label: String,
+    /// Who says what, in the order of the file.
+    pub says: Vec<Says>,
+}
+
+/// What some nodes say.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub struct Says {
+    /// Those who say it.
+    pub nodes: Vec<String>,
+    /// What.
+    pub text: String,
+}

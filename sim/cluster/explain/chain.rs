@@ -39,6 +39,9 @@ pub(super) fn of(
     links.extend(events(recorder, concern, names, until));
     if let Some(picture) = picture {
         links.extend(silences(recorder, picture, concern, names));
+        if concern.netting {
+            links.extend(picture.netting.events.iter().cloned());
+        }
     }
     if concern.counters {
         links.extend(changes(recorder, concern, until));

@@ -14,11 +14,12 @@ use firedrill_core::time::Instant;
 
 use super::beliefs::{About, Belief, Held, Issuance, NodeState};
 use super::calls::CallLog;
+use super::netting::{NettingLog, NettingPicture};
 use crate::drill::Called;
 use crate::drill::timeline::sentence;
 use crate::drill::{Failed, Gone, Witness};
 use crate::engine::Transaction;
-use crate::engine::api::{CallNumber, Response};
+use crate::engine::api::{CallNumber, HeartbeatCommit, Response};
 use crate::engine::{Cause, Engine, Fault, HostState, OwnFault, Step, StoreFault};
 use crate::outcome::Violation;
 use crate::scenario::model::{HostIx, Scenario};
@@ -95,6 +96,7 @@ pub(super) struct Picture {
     pub(super) at: Instant,
     pub(super) nodes: Vec<Belief>,
     pub(super) added: BTreeMap<String, u64>,
+    pub(super) netting: NettingPicture,
 }
 
 /// What one host heard of one member since its boot.
@@ -124,6 +126,7 @@ pub(super) struct Recorder<'s> {
     /// Incarnations that boots began with, by id, in order.
     pub(super) boots: BTreeMap<NodeId, Vec<Incarnation>>,
     pub(super) calls: CallLog,
+    netting: NettingLog,
     hosts: Vec<HostLog>,
     down: BTreeMap<HostIx, (Instant, bool)>,
     cut: BTreeMap<(HostIx, HostIx), Instant>,
@@ -140,6 +143,7 @@ impl<'s> Recorder<'s> {
             settling: None,
             boots: BTreeMap::new(),
             calls: CallLog::default(),
+            netting: NettingLog::default(),
             hosts: scenario.hosts.iter().map(|_| HostLog::default()).collect(),
             down: BTreeMap::new(),
             cut: BTreeMap::new(),
@@ -301,6 +305,13 @@ impl Witness for Recorder<'_> {
 
     fn transacted(&mut self, transaction: &Transaction<'_>) {
         self.calls.transacted(transaction.request);
+        self.netting.transacted(transaction);
+    }
+
+    fn heartbeat(&mut self, at: Instant, host: HostIx, commit: &HeartbeatCommit) {
+        if let Some(list) = &commit.after.roster.list {
+            self.netting.listed(at, host, list, commit.before.list.as_ref() != Some(list));
+        }
     }
 
     fn violated(&mut self, violation: &Violation) {
@@ -373,7 +384,8 @@ impl Witness for Recorder<'_> {
         let hosts = (0..self.scenario.hosts.len()).map(HostIx);
         let nodes = hosts.map(|host| self.belief(host, engine)).collect();
         let added = world.counters().iter().map(|(name, truth)| (name.to_string(), truth.total)).collect();
-        self.pictures.push(Picture { moment, at: engine.now(), nodes, added });
+        let netting = self.netting.picture(self.scenario, world, engine);
+        self.pictures.push(Picture { moment, at: engine.now(), nodes, added, netting });
     }
 }
 

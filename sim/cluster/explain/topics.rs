@@ -3,9 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use serde::Serialize;
-
-use super::beliefs::{About, Belief, Issuance, NodeState};
+use super::beliefs::{About, Belief, Issuance, NodeState, Says, Topic};
 use super::names::Names;
 use super::recorder::Picture;
 use super::trouble::Concern;
@@ -17,24 +15,6 @@ use firedrill_core::time::Instant;
 const COUNTERS_MAX: usize = 3;
 /// Views longer than this are described by their differences.
 const NAMED_MAX: usize = 10;
-
-/// One thing, and who says what of it.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Topic {
-    /// The thing.
-    pub label: String,
-    /// Who says what, in the order of the file.
-    pub says: Vec<Says>,
-}
-
-/// What some nodes say.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
-pub struct Says {
-    /// Those who say it.
-    pub nodes: Vec<String>,
-    /// What.
-    pub text: String,
-}
 
 /// Everything that a failure makes one ask.
 pub(super) fn of(picture: &Picture, concern: &Concern, names: &Names) -> Vec<Topic> {
@@ -59,6 +39,9 @@ pub(super) fn of(picture: &Picture, concern: &Concern, names: &Names) -> Vec<Top
         topics.push(topic("newest row", picture, |belief| {
             Some(format!("window {}", belief.issuance.as_ref()?.tip?))
         }));
+    }
+    if concern.netting {
+        topics.extend(picture.netting.topics.iter().cloned());
     }
     topics.extend(counters(picture, concern));
     topics.retain(|topic| !topic.says.is_empty());
@@ -174,7 +157,6 @@ fn counters(picture: &Picture, concern: &Concern) -> Vec<Topic> {
     topics
 }
 
-/// A moment to the millisecond: what happened within one happened together.
 pub(super) fn moment(at_us: u64) -> String {
-    words::moment(Instant::from_micros(at_us / 1_000 * 1_000))
+    words::moment_to_millisecond(Instant::from_micros(at_us))
 }

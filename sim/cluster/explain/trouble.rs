@@ -112,6 +112,8 @@ pub(super) struct Concern {
     pub(super) counters: bool,
     /// Whether it is about the issuance.
     pub(super) issuance: bool,
+    /// Whether it can be about the netting.
+    pub(super) netting: bool,
 }
 
 /// The trouble that the verdict is about, and the rest in a sentence each.
@@ -208,6 +210,8 @@ pub(super) fn concern(scenario: &Scenario, trouble: &Trouble, picture: Option<&P
             concern.subjects.extend(about.iter().map(id_of));
             concern.counters = subsystem_of(oracle) == Some(Subsystem::Counters);
             concern.issuance = subsystem_of(oracle) == Some(Subsystem::Issuance);
+            // The reference model and the promises belong to the whole node.
+            concern.netting = matches!(subsystem_of(oracle), Some(Subsystem::Netting | Subsystem::Node));
         }
         Trouble::Expectation { position, .. } => {
             if let Some(expect) = scenario.expects.get(*position) {
@@ -261,8 +265,12 @@ fn of_fact(scenario: &Scenario, fact: &Fact, picture: Option<&Picture>, concern:
             let subject = wanted.subject.as_ref().map(ToString::to_string);
             concern.ids.extend(on.iter().chain(&subject).cloned());
             concern.subjects.extend(subject.or(on));
+            concern.netting = true;
         }
-        Fact::Metric { on, .. } => concern.ids.extend(ids(on)),
+        Fact::Metric { on, .. } => {
+            concern.ids.extend(ids(on));
+            concern.netting = true;
+        }
         Fact::Lease { on, .. } | Fact::Decision { on, .. } | Fact::Audit { on, .. } => {
             concern.ids.extend(ids(on));
             concern.issuance = true;
@@ -271,7 +279,10 @@ fn of_fact(scenario: &Scenario, fact: &Fact, picture: Option<&Picture>, concern:
             concern.ids.extend(ids(&claim.on));
             concern.issuance = true;
         }
-        Fact::Session { writer, .. } => concern.ids.extend(writer.iter().map(ToString::to_string)),
-        Fact::Balance { .. } => {}
+        Fact::Session { writer, .. } => {
+            concern.ids.extend(writer.iter().map(ToString::to_string));
+            concern.netting = true;
+        }
+        Fact::Balance { .. } => concern.netting = true,
     }
 }

@@ -70,7 +70,14 @@ pub(crate) fn try_drill(
     Ok(tested(seed, *venue, scenario, &run.record, run.reach, run.calls))
 }
 
-pub(crate) fn tested(seed: u64, venue: Venue, scenario: &Scenario, record: &Record, reach: Reach, calls: u64) -> Tested {
+pub(crate) fn tested(
+    seed: u64,
+    venue: Venue,
+    scenario: &Scenario,
+    record: &Record,
+    reach: Reach,
+    calls: u64,
+) -> Tested {
     // The recovery of a short drill can take many times as long as the drill, and its events count too.
     let span = scenario.time_limit.max(Duration::from_micros(record.end.as_micros()));
 
