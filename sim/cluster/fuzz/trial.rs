@@ -115,3 +115,28 @@ impl Reach {
         shared::Reach { events, verbs, effective, traces, pairs }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+    use crate::engine::EngineKind;
+    use crate::scenario::LoadOptions;
+
+    #[test]
+    fn clients_that_retry_throughout_an_outage_do_not_make_a_drill_too_busy() {
+        let text = "time_limit = '50s'\nnodes.count = 1\nconfig.netting = {}\nworkload = [{ transfer = {}, every = '200ms' }]\n\
+                    step = [{ at = '1s', store = { state = 'read_only' }, for = '48s' }]";
+        let options = LoadOptions::for_engine(EngineKind::Event);
+        let scenario =
+            Scenario::parse(text, Path::new("retries.toml"), &|_| unreachable!(), options).unwrap();
+
+        let tested = try_drill(1, &(scenario.clone(), Venue::Fast), None).unwrap();
+        let idle = expected_inputs(&scenario, Duration::from_micros(tested.simulated_us));
+
+        assert_eq!(tested.failure, None);
+        assert!(tested.events > idle * shared::INPUTS_TIMES_MEDIAN, "{tested:?}");
+        assert!(tested.events < tested.expected * shared::INPUTS_TIMES_MEDIAN, "{tested:?}");
+    }
+}

@@ -34,7 +34,9 @@ pub(super) struct Deadlines {
     pub(super) wrong_store: Duration,
     pub(super) loss: Duration,
     pub(super) frozen: Duration,
+    /// This one begins no earlier than the end of the boot grace, before which a node may not trust its rows.
     pub(super) exhausted: Duration,
+    pub(super) grace: Duration,
 
     /// From a cut until the node list lacks a node that a majority cannot reach.
     pub(super) unreachable: Duration,
@@ -59,7 +61,8 @@ impl Deadlines {
             wrong_store: promised("restored_backup_reported") + PATIENCE,
             loss: promised("loss_refused") + interruption,
             frozen: promised("frozen_account_reported") + interruption,
-            exhausted: promised("exhausted_currency_reported") + verified,
+            exhausted: promised("exhausted_currency_reported") - settings.grace() + verified,
+            grace: settings.grace(),
 
             unreachable: promised("unreachable_node_removed") + REPORT_AGE_MAX,
         }

@@ -264,6 +264,7 @@ impl Model {
 
         let used = used_capacity(world, host, core);
         if is_overdue(self.boots[host.0].exhausted, deadlines.exhausted)
+            && uptime > deadlines.grace + deadlines.exhausted
             && causes.is_prompt()
             && world.first_fault().is_none()
         {

@@ -148,7 +148,7 @@ impl Settings {
         self.ticks(|issuance| issuance.silence_z)
     }
 
-    pub(super) fn grace(&self) -> Duration {
+    pub(crate) fn grace(&self) -> Duration {
         self.ticks(|issuance| issuance.boot_grace_z)
     }
 
