@@ -24,7 +24,8 @@ pub(crate) fn inputs_max(scenario: &Scenario) -> u64 {
     expected_inputs(scenario, scenario.time_limit).saturating_mul(INPUTS_BEYOND_EXPECTED)
 }
 
-/// The approximate number of inputs in `span`: a wake-up and a frame for each peer in each push interval, and the movements of batches.
+/// The approximate number of inputs in `span`: a wake-up and a frame for each peer in each push interval, and what the steps
+/// themselves bring: the movements of batches, and the connections of floods.
 pub(crate) fn expected_inputs(scenario: &Scenario, span: Duration) -> u64 {
     let hosts = scenario.hosts.len() as u64;
     let rounds = |host: &crate::scenario::model::Host| {
@@ -35,5 +36,7 @@ pub(crate) fn expected_inputs(scenario: &Scenario, span: Duration) -> u64 {
 
     let calls = scenario.steps.iter().map(|step| &step.action).filter(|action| action.is("call"));
     let movements: u64 = calls.filter_map(|call| call.args.count("count")).sum();
-    (rounds * hosts + movements).max(100)
+    let connections: u64 =
+        scenario.steps.iter().filter_map(|step| step.action.args.count("connections")).sum();
+    (rounds * hosts + movements + connections).max(100)
 }
