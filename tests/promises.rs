@@ -55,16 +55,60 @@ fn a_promise_that_is_not_tried_says_what_it_needs() {
 }
 
 #[test]
-fn a_campaign_says_which_settings_of_the_file_the_promises_did_not_get() {
-    let campaign = "fuzz @drill.toml --profile promises --engine event --wire fast --seeds 7";
+fn a_promise_that_cannot_be_judged_with_the_settings_of_the_file_says_so() {
+    // Seed 5 is for `dead_member_leaves`.
+    let campaign = "fuzz @drill.toml --profile promises --engine event --wire fast --seeds 5";
 
-    let other = "net.loss = '1%'\nconfig_for.b.cluster.suspicion_timeout_ms = 9000";
-    let lossy = drills("promises-left-out", &format!("{SETTINGS}\n{other}"));
-    lossy.says(campaign, 0, "but not its loss of frames");
-    lossy.says(campaign, 0, "other hosts differ from its first");
+    let lossy = drills("promises-lossy", &format!("{SETTINGS}\nnet.loss = '1%'"));
+    lossy.says(
+        campaign,
+        0,
+        "dead_member_leaves not judged: its conditions excluded 1 occasion, with loss of frames",
+    );
+    let report = lossy.json(campaign, 0, "promises");
+    let row_of_seed = row(&report, "dead_member_leaves");
+    assert_eq!((&row_of_seed["kept"], &row_of_seed["excluded"]), (&0.into(), &1.into()));
+    assert_eq!(row_of_seed["excluded_by"], "loss of frames");
 
-    let (_, text, _) = drills("promises-all-used", SETTINGS).output(campaign);
-    assert!(text.contains("PASS") && !text.contains("warning"), "{text}");
+    let uneven =
+        drills("promises-uneven", &format!("{SETTINGS}\nconfig_for.c.cluster.suspicion_timeout_ms = 9000"));
+    uneven.says(campaign, 0, "dead_member_leaves not tried: needs the same settings on all nodes");
+}
+
+#[test]
+fn a_promise_without_a_check_of_its_own_is_only_exercised() {
+    let drills = drills("promises-exercised", "time_limit = '10s'\nnodes.count = 2");
+    let campaign = "fuzz @drill.toml --profile promises --faults replay_frames --engine event --seeds 0..3";
+
+    drills.says(campaign, 0, "replay_refused exercised in");
+    assert_eq!(row(&drills.json(campaign, 0, "promises"), "replay_refused")["kept"], 0);
+}
+
+#[test]
+fn a_promise_is_not_kept_if_another_check_fails_in_its_drill() {
+    // Seed 5 is for `dead_member_leaves`, whose deadline this sabotage does not affect.
+    let drills = drills("promises-failed", SETTINGS);
+    let campaign = "fuzz @drill.toml --profile promises --engine event --wire fast --seeds 5 --sabotage cell_per_boot \
+                    --shrink-for 0s --keep @found";
+
+    drills.says(campaign, 1, "dead_member_leaves FAILED in 1: another check failed in its drill");
+    drills.says(campaign, 1, "Promises: 0 kept");
+}
+
+#[test]
+fn a_host_can_list_other_nodes_than_the_rest_but_no_strangers() {
+    let drill = |list: &str| {
+        format!(
+            "time_limit = '3s'\nnodes.count = 2\nconfig.netting = {{}}\nconfig_for.b.netting.nodes = {list}
+step = [{{ at = '1s', call = {{ op = 'record', on = 'b', scope = 's4', payer = 'external:bank', returns = 'ok' }} }}]"
+        )
+    };
+
+    drills("own-list", &drill("['b']")).says("run @drill.toml", 0, "PASS");
+    drills("common-list", &drill("['a', 'b']")).says("run @drill.toml", 1, "SESSION.MISROUTED");
+
+    let (code, _, err) = drills("strange-list", &drill("['b', 'x']")).output("run @drill.toml");
+    assert!(code == 2 && err.contains("`b` lists `x`, which is no host"), "{err}");
 }
 
 #[test]

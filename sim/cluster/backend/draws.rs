@@ -18,20 +18,20 @@ use crate::fuzz::chosen::Choice;
 use crate::fuzz::coverage::Coverage;
 use crate::fuzz::profile::Drill;
 use crate::fuzz::rotation::{self, Turn};
-use crate::fuzz::situations;
 use crate::fuzz::steer::{self, Plan};
 use crate::fuzz::trial::{options, tested};
 use crate::fuzz::{EngineMix, Mix, PROFILES, Venue, WireMix};
 use crate::oracles::all::subsystem_of;
 use crate::oracles::model;
-use crate::oracles::promises::row::{self, Promise};
+use crate::oracles::promises::monitor::excluded_setting;
+use crate::oracles::promises::row::Promise;
 use crate::oracles::promises::table::promises;
 use crate::sabotage;
 use crate::scenario::catalog::verbs;
 use crate::scenario::model::{EventPattern, Fact, Step};
 use crate::scenario::{Document, Scenario, faults};
 use crate::shrink::settled;
-use firedrill::campaign::PromiseResult;
+use firedrill::campaign::{PromiseOutcome, PromiseResult};
 use firedrill::record::Record;
 use std::time::Duration;
 
@@ -114,16 +114,6 @@ impl RandomDrills {
         rotation::lack(promise, self.plan.mix, self.like.as_ref(), is_chosen)
     }
 
-    /// A promise that is kept on a better network than the file's must not pass for one that is kept on that network.
-    fn warn_of_left_out_settings(&self, seed: u64, drill: &Scenario, record: &mut Record) {
-        let Some(like) = self.like.as_ref().filter(|_| is_drill_of_promise(seed, drill)) else { return };
-
-        for setting in situations::left_out(like) {
-            let why = format!("the drills of the promises have the file's settings, but not {setting}");
-            record.basis.warn(row::RULE.name, why);
-        }
-    }
-
     /// Who draws them.
     pub(crate) fn profile(&self) -> String {
         self.like.as_ref().map_or(self.plan.profile.name(), |like| &like.name).to_owned()
@@ -135,19 +125,41 @@ fn suits_turmoil(like: &Scenario) -> bool {
     like.hosts.len() <= 8 && like.time_limit <= Duration::from_mins(10) && !like.same_millisecond
 }
 
-/// Whether the turn of a promise has got its own drill, and not a substitute.
-fn is_drill_of_promise(seed: u64, drill: &Scenario) -> bool {
-    matches!(rotation::turn(seed).0, Turn::Promise(_)) && drill.name == format!("{}-{seed}", rotation::NAME)
+/// The promise that a drill was generated for. None for a substitute, too.
+fn promise_of(seed: u64, drill: &Scenario) -> Option<&'static Promise> {
+    let Turn::Promise(promise) = rotation::turn(seed).0 else { return None };
+    (drill.name == format!("{}-{seed}", rotation::NAME)).then_some(promise)
 }
 
-/// The promise that a failed drill was drawn for, if an invariant of that part of the node judges it.
-fn broken_promise(seed: u64, drill: &Scenario, record: &Record) -> Option<PromiseResult> {
-    let Turn::Promise(promise) = rotation::turn(seed).0 else { return None };
-    let rule = record.violation.as_ref()?.oracle;
+/// Completes what the monitor has seen with the verdict of the drill, and with the fate of the promise that it was generated for.
+fn complete(results: &mut Vec<PromiseResult>, seed: u64, drill: &Scenario, record: &Record) {
+    let has_failed = record.failure().is_some();
+    if has_failed {
+        results.retain(|result| !result.has_passed());
+    }
 
-    let is_of_its_part = rule == model::RULE.name || subsystem_of(rule) == Some(promise.needs.subsystem);
-    (promise.is_left_to_invariant() && is_of_its_part && is_drill_of_promise(seed, drill))
-        .then_some(PromiseResult::broken(promise.name))
+    let Some(promise) = promise_of(seed, drill) else { return };
+    let is_decided = |result: &PromiseResult| result.has_passed() || result.outcome == PromiseOutcome::Broken;
+    if results.iter().any(|result| result.name == promise.name && is_decided(result)) {
+        return;
+    }
+
+    let is_of_its_part = record.violation.as_ref().is_some_and(|violation| {
+        violation.oracle == model::RULE.name
+            || subsystem_of(violation.oracle) == Some(promise.needs.subsystem)
+    });
+    let outcome = if promise.is_left_to_invariant() && is_of_its_part {
+        PromiseOutcome::Broken
+    } else if has_failed {
+        PromiseOutcome::Failed
+    } else {
+        // The monitor has counted the occasion only if the conditions held for a while.
+        if results.iter().all(|result| result.name != promise.name) {
+            results.push(PromiseResult::new(promise.name, PromiseOutcome::Excluded(1)));
+        }
+        PromiseOutcome::Unjudged(excluded_setting(drill))
+    };
+    results.push(PromiseResult::new(promise.name, outcome));
 }
 
 fn usual_steps(like: &Scenario, seed: u64) -> Vec<Step> {
@@ -248,18 +260,17 @@ impl Draws for RandomDrills {
         // A missed goal must neither fail the drill nor outrank a violation of liveness.
         let goals = self.kept.take_goals(&mut record.expectations, Expectation::has_held);
         // Some promises are about a healthy cluster, or about a fault that a correct node does not notice.
-        let has_kept_its_promise = matches!(rotation::turn(seed).0, Turn::Promise(promise) if promises.iter().any(|kept| kept.name == promise.name));
+        let has_kept_its_promise = matches!(rotation::turn(seed).0, Turn::Promise(promise) if promises.iter().any(|result| result.name == promise.name && result.has_passed()));
         let has_effect = reach.effective.iter().any(|verb| faults::is_fault(verb));
         if record.violation.is_none() && !has_effect && !(self.checks_promises() && has_kept_its_promise) {
             record.basis.miss_faults();
         }
-        self.warn_of_left_out_settings(seed, drill, &mut record);
         record.close_unmasked(&waivers(drill));
 
         let own = tested(seed, *venue, drill, &record, reach, calls);
         let mut tested = own.shared();
         tested.goals = goals;
-        promises.extend(broken_promise(seed, drill, &record));
+        complete(&mut promises, seed, drill, &record);
         tested.promises = promises;
         tested.reached = for_corpus.then(|| own.reached()).flatten();
 

@@ -22,6 +22,7 @@ use super::observer::Observer;
 use super::standing::{Order, Standing};
 use super::tasks::{Due, add};
 use crate::engine::{Engine, Fault, FaultId, HostState, clocks};
+use crate::scenario::hosts::own_list;
 use crate::scenario::model::{Action, EventPattern, Fact, HostIx, Scenario, StepIx, Work, one_of};
 use crate::scenario::rollout;
 
@@ -160,7 +161,9 @@ impl<'e, 's> Cluster<'e, 's> {
             self.strike(&start);
         }
         self.observer.expectations.started(host, &*self.engine);
-        self.hand_list(host, agenda);
+        if own_list(&self.scenario.hosts, host).is_none() {
+            self.hand_list(host, agenda);
+        }
         self.look_up_seeds(host, agenda);
     }
 

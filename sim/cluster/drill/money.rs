@@ -1,8 +1,8 @@
 //! What a drill does with money: its clients' calls, and the list of nodes that write scopes.
 //!
 //! The list changes with `add_node` and `remove_node`. Each running node gets the new one at a random moment later, as
-//! if operators handed it out, and so do clients; a node that boots has it at once. With take-over, nodes get the
-//! list from the store instead.
+//! if operators handed it out, and so do clients; a node that boots has it at once, unless it has a list of its own.
+//! With take-over, nodes get the list from the store instead.
 
 use std::time::Duration;
 

@@ -24,6 +24,16 @@ pub(crate) fn keep_calls(drill: &mut Scenario, file: &Scenario) {
     }
 }
 
+/// Adds the steps of a file that stand for settings of the daemon. Only a whole node has a state folder.
+pub(super) fn keep_settings(drill: &mut Scenario, file: &Scenario, venue: Venue) {
+    let is_setting = |step: &&Step| {
+        step.action.is("takeover") || (step.action.is("state_folder") && venue == Venue::Turmoil)
+    };
+    for step in file.steps.iter().filter(is_setting) {
+        insert(drill, Step { id: None, start: Start::At(Duration::ZERO), lasts: None, ..step.clone() });
+    }
+}
+
 /// Enables take-over from the start, if the other drill enables it at all.
 pub(super) fn keep_takeover(drill: &mut Scenario, other: &[Step]) {
     if let Some(step) = other.iter().find(|step| step.action.is("takeover")) {

@@ -13,7 +13,7 @@ mod bursts;
 pub(crate) mod calls;
 pub(crate) mod chosen;
 pub mod coverage;
-
+mod deployments;
 mod gossip;
 mod issuance;
 mod netting;
@@ -21,7 +21,7 @@ mod netting;
 pub(crate) mod profile;
 pub(crate) mod profiles;
 pub(crate) mod rotation;
-pub(crate) mod situations;
+mod situations;
 pub mod steer;
 pub(crate) mod trial;
 pub(crate) mod unusual;

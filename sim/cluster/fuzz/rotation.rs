@@ -1,18 +1,20 @@
 //! The profile `promises`: one campaign that rotates through the promises, the other profiles and both engines.
 //!
-//! The seed alone decides what is played. Seeds form cycles of a prime length, so every shard meets every kind of drill too.
+//! The seed alone decides what is played, and with which settings. Seeds form cycles of a prime length, so every shard meets every kind of drill too.
 
 use std::time::Duration;
 
-use super::calls::with_calls;
+use super::calls::{keep_settings, with_calls};
 use super::coverage::Goal;
+use super::deployments::{DEPLOYED, Source};
 use super::gossip::Gossip;
 use super::issuance::{Fencing, Issuance};
 use super::netting::{All, Netting, Takeover};
 use super::profile::Profile;
-use super::situations::{self, Lack};
+use super::situations;
 use super::venue::{Mix, Venue};
 use crate::oracles::promises::row::{Promise, Simulates};
+use crate::oracles::promises::situation::Lack;
 use crate::oracles::promises::table::promises;
 use crate::planning::draw::Draw;
 use crate::planning::planned::{self, Planned, one};
@@ -56,7 +58,7 @@ pub(crate) fn turn(seed: u64) -> (Turn, Venue) {
     };
 
     if place % 2 == 1 {
-        let number = cycle * PROMISES_PER_CYCLE + place / 2;
+        let number = promise_number(seed);
         let count = promises().count() as u64;
         let promise =
             promises().nth(usize::try_from(number % count).unwrap_or(0)).expect("the table is not empty");
@@ -75,6 +77,27 @@ pub(crate) fn turn(seed: u64) -> (Turn, Venue) {
         22 => (Turn::Profile(in_turn(&FULL, 2 * cycle + 1)), Venue::Full),
         23 => (Turn::Medley, Venue::Turmoil),
         number => (Turn::Profile(in_turn(&FAST, number)), Venue::Fast),
+    }
+}
+
+/// How many earlier seeds are for a promise.
+const fn promise_number(seed: u64) -> u64 {
+    seed / CYCLE * PROMISES_PER_CYCLE + seed % CYCLE / 2
+}
+
+/// The settings of a promise's drill in a campaign without a file.
+///
+/// Random settings have short timers, so three of their drills cost less than one of the others. The period of five rounds has no
+/// factor in common with that of the venues.
+fn source(seed: u64) -> Source<'static> {
+    let count = promises().count() as u64;
+    let round = promise_number(seed) / count;
+    let row = promise_number(seed) % count;
+
+    match (round + row) % 5 {
+        1 => Source::File(&DEPLOYED),
+        3 => Source::Defaults,
+        _ => Source::Random,
     }
 }
 
@@ -121,7 +144,7 @@ pub(crate) fn lack(
 
     let mut lack = None;
     for seed in 0..SAMPLES {
-        match situations::draw(promise, seed, venue, like) {
+        match situations::draw(promise, seed, venue, like.map_or(Source::Random, Source::File)) {
             Ok(drill) if is_chosen(&drill) => return None,
             Ok(_) => lack = Some("other faults"),
             Err(setting) => lack = lack.or(Some(setting)),
@@ -136,7 +159,13 @@ pub(crate) fn promise_drill(seed: u64, venue: Venue, like: Option<&Scenario>) ->
     if venue < least_venue(promise) {
         return None;
     }
-    situations::draw(promise, seed, venue, like).ok()
+    let draw = |source| situations::draw(promise, seed, venue, source).ok();
+
+    match like {
+        Some(like) => draw(Source::File(like)),
+        // Some promises are about what the manifest does not have, such as a single node.
+        None => draw(source(seed)).or_else(|| draw(Source::Defaults)),
+    }
 }
 
 /// Every promise of the manual, and all other profiles.
@@ -165,6 +194,7 @@ impl Profile for Promises {
         match turn(seed).0 {
             Turn::Promise(_) => promise_drill(seed, venue, None).unwrap_or_else(|| Netting.draw(seed, venue)),
             Turn::Profile(profile) => profile.draw(seed, venue),
+            Turn::Medley if seed / CYCLE % 5 == 1 => medley(&DEPLOYED, seed, venue),
             Turn::Medley => medley(&medley_cluster(seed, venue), seed, venue),
         }
     }
@@ -234,8 +264,10 @@ pub(crate) fn medley(cluster: &Scenario, seed: u64, venue: Venue) -> Scenario {
         hosts: cluster.hosts.clone(),
         net: cluster.net,
         workloads: cluster.workloads.clone(),
+        seeds_by_name: cluster.seeds_by_name,
         ..drill
     };
+    keep_settings(&mut drill, cluster, venue);
     let limit = drill.time_limit;
     drill.workloads.retain(|workload| workload.from < limit && workload.until.is_none());
 

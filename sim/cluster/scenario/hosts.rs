@@ -76,6 +76,43 @@ pub(crate) fn list_nodes(hosts: &mut [Host]) {
     }
 }
 
+/// Adds a host for `add_node` to start.
+pub(crate) fn add_latecomer(hosts: &mut Vec<Host>) {
+    let index = hosts.len();
+    let name = made_up(index, index + 1);
+    let id = NodeId::new(&name).expect("a generated name is a node id");
+
+    let mut host = Host { name, id, from_start: false, issued: 0, ..hosts[0].clone() };
+    host.config.node_id = Some(host.id.clone());
+    host.config.bind_addr = address(index);
+    host.config.advertise_addr = None;
+    host.config.seed_peers = hosts.iter().map(|peer| peer.config.advertised()).collect();
+
+    hosts.push(host);
+    list_nodes(hosts);
+}
+
+/// The list with which a host boots, unless it is the one that the harness generates.
+pub(crate) fn own_list(hosts: &[Host], host: HostIx) -> Option<&[NodeId]> {
+    let list = hosts[host.0].netting.as_ref()?.placement.nodes();
+    let listed: BTreeSet<&str> = list.iter().map(NodeId::as_str).collect();
+
+    // Whether a host without netting is listed makes no difference here.
+    let is_as_generated = |(ix, other): (usize, &Host)| {
+        other.netting.is_none() || listed.contains(other.name.as_str()) == (other.from_start || ix == host.0)
+    };
+    if hosts.iter().enumerate().all(is_as_generated) { None } else { Some(list) }
+}
+
+/// Gives a host a list of its own, which has to include it.
+pub(crate) fn set_list(host: &mut Host, list: impl IntoIterator<Item = NodeId>) {
+    let Some(netting) = &mut host.netting else { return };
+
+    netting.nodes = list.into_iter().map(|node| (node, None)).collect();
+    debug_assert!(netting.nodes.contains_key(&host.id));
+    netting.placement = Placement::new(netting.nodes.keys().cloned()).expect("the host itself is listed");
+}
+
 /// Where a host's key of `[issuance]` is set: in its own table, or else in the common one.
 pub(super) fn issuance_entry<'t>(
     top: &Fields<'t>,
@@ -162,13 +199,17 @@ pub(super) fn hosts(
         }
     }
     addresses_differ(nodes, &hosts, problems);
+    lists_name_hosts(nodes, &hosts, problems);
     hosts
 }
 
 /// Checks what the production reader does not know: the shapes around its tables and the hosts they are for.
 fn shapes(nodes: &Nodes, top: &Fields<'_>, problems: &mut Problems) {
     if let Some((_, config)) = top.table("config", problems) {
-        config.entries.iter().for_each(|section| check_section(section, problems));
+        for section in &config.entries {
+            check_section(section, problems);
+            refuse_common_list(section, problems);
+        }
     }
     for table in ["config_for", RESTARTED] {
         let Some((_, hosts)) = top.table(table, problems) else { continue };
@@ -197,7 +238,7 @@ fn shapes(nodes: &Nodes, top: &Fields<'_>, problems: &mut Problems) {
     }
 }
 
-fn check_section(section: &Entry, problems: &mut Problems) {
+fn refuse_common_list(section: &Entry, problems: &mut Problems) {
     if section.key == "netting"
         && let Value::Table(table) = &section.node.value
         && let Some(nodes) = table.get("nodes")
@@ -208,8 +249,31 @@ fn check_section(section: &Entry, problems: &mut Problems) {
                 "a drill generates the list of nodes that write scopes",
                 "not set in the file",
             )
-            .help("remove `nodes`: all hosts are on the list, and `add_node` and `remove_node` change it");
+            .help(
+                "remove `nodes`: all hosts are on the list, and `add_node` and `remove_node` change it. One host can \
+                 have another list in [config_for.HOST.netting]",
+            );
     }
+}
+
+fn lists_name_hosts(nodes: &Nodes, hosts: &[Host], problems: &mut Problems) {
+    for host in hosts {
+        let listed = host.netting.iter().flat_map(|netting| netting.placement.nodes());
+        let mut strangers = listed.filter(|node| nodes.find(node.as_str()).is_none());
+
+        if let (Some(stranger), Some(place)) = (strangers.next(), nodes.find(&host.name)) {
+            problems
+                .add(
+                    nodes.span(place),
+                    format!("`{}` lists `{stranger}`, which is no host", host.name),
+                    "this host",
+                )
+                .help(format!("name only hosts in `nodes` of [config_for.{}.netting]", host.name));
+        }
+    }
+}
+
+fn check_section(section: &Entry, problems: &mut Problems) {
     if catalog::LATER_CONFIG.contains(&section.key.as_str()) {
         problems
             .add(section.key_span, format!("`{}` arrives with a later version", section.key), "not known yet")

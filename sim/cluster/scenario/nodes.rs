@@ -7,7 +7,7 @@ use firedrill::file::{self, Entry, Fields, Problems, suggestion, values};
 
 use super::catalog::{self, Kind};
 use super::folding::Folding;
-use super::model::{HostIx, Span};
+use super::model::{Host, HostIx, Span};
 
 /// The secret of a cluster whose scenario names none. Protects nothing: simulated frames stay in the process.
 pub(crate) const SECRET: &str = "a secret for drills only";
@@ -38,6 +38,19 @@ pub enum Seeds {
 impl Seeds {
     /// In the order of the words for them in the catalog.
     pub(crate) const EVERY: [Self; 4] = [Self::All, Self::First, Self::Ring, Self::Chain];
+
+    /// The rule by which these hosts have their seeds, if there is one.
+    pub(crate) fn rule_of(hosts: &[Host]) -> Option<Self> {
+        let from_start: Vec<bool> = hosts.iter().map(|host| host.from_start).collect();
+        let addresses: Vec<SocketAddr> = hosts.iter().map(|host| host.config.advertised()).collect();
+
+        Self::EVERY.into_iter().find(|rule| {
+            hosts
+                .iter()
+                .enumerate()
+                .all(|(ix, host)| host.config.seed_peers == rule.of(ix, &from_start, &addresses))
+        })
+    }
 
     /// The addresses that `host` dials first. `from_start` and `addresses` are by host.
     pub(crate) fn of(self, host: usize, from_start: &[bool], addresses: &[SocketAddr]) -> Vec<SocketAddr> {

@@ -14,7 +14,7 @@ use firedrill::shrink::script::{Scripted, is_timed, visit_moments};
 use firedrill_core::id::NodeId;
 
 use super::issuance;
-use crate::scenario::hosts::list_nodes;
+use crate::scenario::hosts::{list_nodes, own_list, set_list};
 use crate::scenario::model::{
     Action, EventPattern, Expect, Fact, HostIx, Moment, Scenario, Start, StepIx, Target, Value, Window,
 };
@@ -183,7 +183,7 @@ fn action_without(
 
 /// Puts the hosts at their new places, at the addresses and with the seeds that a file would give them there.
 fn move_hosts(scenario: &mut Scenario, kept: &[usize]) {
-    let rule = seeds(scenario);
+    let rule = Seeds::rule_of(&scenario.hosts);
     let old = std::mem::take(&mut scenario.hosts);
     let mut moved = Moved::new();
     for (new, &ix) in kept.iter().enumerate() {
@@ -197,11 +197,17 @@ fn move_hosts(scenario: &mut Scenario, kept: &[usize]) {
     }
     reseed(scenario, rule, &moved);
     list_nodes(&mut scenario.hosts);
+
+    for (host, &ix) in scenario.hosts.iter_mut().zip(kept) {
+        let Some(list) = own_list(&old, HostIx(ix)) else { continue };
+        let remains = |node: &&NodeId| kept.iter().any(|&other| old[other].id == **node);
+        set_list(host, list.iter().filter(remains).cloned());
+    }
 }
 
 /// Gives every host its default address, if a removed host has left a gap. All hosts keep dialling the same hosts.
 pub(super) fn close_gaps(scenario: &mut Scenario) {
-    let rule = seeds(scenario);
+    let rule = Seeds::rule_of(&scenario.hosts);
     let mut moved = Moved::new();
     for (ix, host) in scenario.hosts.iter_mut().enumerate() {
         let before = host.config.advertised();
@@ -226,18 +232,6 @@ fn reseed(scenario: &mut Scenario, rule: Option<Seeds>, moved: &Moved) {
             }
         }
     }
-}
-
-/// The rule by which the hosts have their seeds, if there is one.
-fn seeds(scenario: &Scenario) -> Option<Seeds> {
-    Seeds::EVERY.into_iter().find(|&rule| {
-        let mut seeded = scenario.clone();
-        seed(&mut seeded, rule);
-        let same = |(one, other): (&crate::scenario::model::Host, &crate::scenario::model::Host)| {
-            one.config.seed_peers == other.config.seed_peers
-        };
-        seeded.hosts.iter().zip(&scenario.hosts).all(same)
-    })
 }
 
 /// Gives every host its seeds by a rule.

@@ -2,15 +2,11 @@
 
 use std::time::Duration;
 
-use firedrill_core::id::NodeId;
-
 use super::faults::{Pace, millis};
 use crate::fuzz::Venue;
 use crate::fuzz::profile::Profile;
 use crate::planning::draw::Draw;
-use crate::scenario::hosts::list_nodes;
 use crate::scenario::model::{Host, LinkSpec, Scenario};
-use crate::scenario::{address, made_up};
 use crate::shrink::stepless;
 
 /// The hosts, network and workload of a seed, with enough time for faults.
@@ -42,22 +38,6 @@ pub(super) fn is_uniform(cluster: &Scenario) -> bool {
 /// A network with the same latency that delivers every frame once and in order.
 pub(super) const fn reliable(net: LinkSpec) -> LinkSpec {
     LinkSpec { latency_min: net.latency_min, latency_max: net.latency_max, ..LinkSpec::DEFAULT }
-}
-
-/// Adds a host for `add_node` to start.
-pub(super) fn add_latecomer(cluster: &mut Scenario) {
-    let index = cluster.hosts.len();
-    let name = made_up(index, index + 1);
-    let id = NodeId::new(&name).expect("a generated name is a node id");
-
-    let mut host = Host { name, id, from_start: false, issued: 0, ..cluster.hosts[0].clone() };
-    host.config.node_id = Some(host.id.clone());
-    host.config.bind_addr = address(index);
-    host.config.advertise_addr = None;
-    host.config.seed_peers = cluster.hosts.iter().map(|peer| peer.config.advertised()).collect();
-
-    cluster.hosts.push(host);
-    list_nodes(&mut cluster.hosts);
 }
 
 /// In some drills of a profile, clients pay only for a while, which would leave other faults nothing to hit.

@@ -24,6 +24,7 @@ use crate::planning::planned;
 use crate::scenario::catalog::properties::{HostEffect, Properties};
 use crate::scenario::catalog::{action, needs_bytes};
 use crate::scenario::faults::{all, is_default, is_fault, possible};
+use crate::scenario::hosts::add_latecomer;
 use crate::scenario::model::{Action, HostIx, Start, Step, Target};
 use crate::scenario::{Document, Scenario};
 use crate::shrink::settled;
@@ -51,7 +52,7 @@ pub(crate) fn repertoire(
         None => {
             let widest = if profile.name() == rotation::NAME { &All } else { profile };
             let mut cluster = clusters::healthy(widest, 0, Venue::Fast);
-            clusters::add_latecomer(&mut cluster);
+            add_latecomer(&mut cluster.hosts);
             possible(&cluster, false)
         }
     };
@@ -106,7 +107,7 @@ impl Choice {
             return self.of_profile(&All, seed, venue);
         };
         let mut cluster = clusters::healthy(profile, 0, Venue::Fast);
-        clusters::add_latecomer(&mut cluster);
+        add_latecomer(&mut cluster.hosts);
 
         let possible = possible(&cluster, false);
         let has_all = self.verbs.iter().all(|verb| possible.iter().any(|fault| fault.name == *verb));
@@ -134,7 +135,7 @@ impl Choice {
 
         let mut cluster = clusters::healthy(profile, seed, venue);
         if self.has("add_node") {
-            clusters::add_latecomer(&mut cluster);
+            add_latecomer(&mut cluster.hosts);
         }
 
         let steps = self.steps(&cluster, seed, venue);

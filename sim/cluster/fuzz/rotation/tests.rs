@@ -6,11 +6,12 @@ use super::*;
 use crate::drill::play;
 use crate::fuzz::profiles::PROFILES;
 use crate::fuzz::trial::options;
+use firedrill::campaign::PromiseOutcome;
 
 #[test]
 fn a_short_run_and_each_shard_of_one_have_every_promise_and_every_profile() {
     for (first, shards) in [(0, 1), (1_234_567, 1), (3, 2), (5, 8), (40, 16), (9, 100)] {
-        let seeds = if shards == 1 { 4 * CYCLE } else { 60 * CYCLE };
+        let seeds = if shards == 1 { 200 } else { 60 * CYCLE };
         let mut names = BTreeSet::new();
         for seed in (0..seeds).map(|nth| first + nth * shards) {
             names.insert(match turn(seed).0 {
@@ -49,24 +50,89 @@ fn any_fifty_seeds_have_a_partition_a_kill_a_clock_step_and_a_failover_on_turmoi
     }
 }
 
-/// A row whose situation misses its conditions would stay untried, or be tried only by luck.
-#[tier::ci]
 #[test]
-fn the_situation_of_each_promise_meets_its_conditions_and_keeps_it() {
-    let mut untried = Vec::new();
+fn any_thousand_seeds_play_every_promise_with_the_default_the_deployed_and_random_settings() {
+    for first in [0, 1_234_567] {
+        let mut played = BTreeSet::new();
+        for seed in first..first + 1_000 {
+            let Turn::Promise(promise) = turn(seed).0 else { continue };
+            let settings = match source(seed) {
+                Source::File(file) => file.name.as_str(),
+                Source::Defaults => "defaults",
+                Source::Random => "random",
+            };
+            played.insert((promise.name, settings));
+        }
+        assert_eq!(played.len(), 3 * promises().count(), "from {first}");
+    }
+}
+
+/// Plays the situation of each promise. Returns the promises that cannot be drawn, each with what it lacks.
+///
+/// A row whose situation misses its conditions would stay unjudged, or be judged only by luck.
+fn judge_each_promise(source: Source<'_>, is_played: fn(&Promise) -> bool) -> Vec<(&'static str, Lack)> {
+    let mut unplayed = Vec::new();
+    let mut unjudged = Vec::new();
 
     for promise in promises() {
         let venue = least_venue(promise);
-        let keeps_it = |seed| {
-            let drill = situations::draw(promise, seed, venue, None).unwrap();
+        if let Err(lack) = situations::draw(promise, 0, venue, source) {
+            unplayed.push((promise.name, lack));
+            continue;
+        }
+
+        let is_judged = |seed| {
+            let drill = situations::draw(promise, seed, venue, source).unwrap();
             let run = play(&drill, &options(&drill, venue, None), None).unwrap();
 
             assert_eq!(run.record.failure(), None, "{}, seed {seed}", promise.name);
-            run.promises.iter().any(|result| result.name == promise.name)
+            run.promises.iter().any(|result| result.name == promise.name && result.has_passed())
         };
-        if !(0..3).any(keeps_it) {
-            untried.push(promise.name);
+        if is_played(promise) && !(0..4).any(is_judged) {
+            unjudged.push(promise.name);
         }
     }
-    assert_eq!(untried, [""; 0]);
+    assert_eq!(unjudged, [""; 0]);
+    unplayed
+}
+
+#[tier::ci]
+#[test]
+fn each_promise_is_judged_with_random_settings() {
+    assert_eq!(judge_each_promise(Source::Random, |_| true), []);
+}
+
+#[tier::nightly]
+#[test]
+fn each_promise_is_judged_with_the_default_settings() {
+    assert_eq!(judge_each_promise(Source::Defaults, |_| true), []);
+}
+
+#[tier::ci]
+#[test]
+fn each_promise_is_judged_with_the_deployed_settings_unless_it_is_about_others() {
+    // Take-over and state folders matter most to the promises about the whole node.
+    let is_played = |promise: &Promise| tier::is_nightly!() || least_venue(promise) == Venue::Turmoil;
+    let unplayed = judge_each_promise(Source::File(&DEPLOYED), is_played);
+
+    let lacks: BTreeSet<Lack> = unplayed.iter().map(|(_, lack)| *lack).collect();
+    let others =
+        ["an account in [config.netting.credit]", "issuance without fencing", "nodes.seeds = \"first\""];
+    assert_eq!((lacks, unplayed.len()), (others.into(), 12), "{unplayed:?}");
+}
+
+/// The successor's last row is 8 s old, so it cannot ask before the promises have expired. The manual allows 80 s at most.
+#[test]
+fn a_fenced_failover_with_the_default_settings_gets_no_time_for_a_refused_request() {
+    let kill = Planned { at_ms: 70_000, lasts_ms: None, action: on("kill", one(HostIx(0))) };
+    let mut hosts = DEPLOYED.hosts.clone();
+    hosts.iter_mut().for_each(|host| host.netting = None);
+    let drill = Scenario { hosts, ..planned::drill(NAME, 1, 125_000, vec![kill]) };
+
+    let run = play(&drill, &options(&drill, Venue::Fast, None), None).unwrap();
+    let result = run.promises.iter().find(|result| result.name == "fenced_issuer_replaced").unwrap();
+    let PromiseOutcome::Kept(Some(timing)) = result.outcome else { panic!("{result:?}") };
+
+    let deadline_us = serde_json::to_value(timing).unwrap()["deadline_us"].as_u64().unwrap();
+    assert_eq!(deadline_us / 1_000_000, 63);
 }

@@ -1,6 +1,6 @@
-//! Every session is eventually settled: by its writer, or by a sweep if the writer is gone.
+//! Every session is eventually settled: by its writer, by the node that opens the next one of its scope, or by a sweep.
 //!
-//! A session whose journal was altered is set aside. Without sweeps, a session whose writer is gone waits, and so does
+//! A session whose journal was altered is set aside. Without sweeps, a session waits if both of those are gone, and so does
 //! one that its writer could not close because the request to open it arrived later: it is empty.
 
 use firedrill_core::netting::store::Phase;
@@ -38,9 +38,10 @@ pub(super) fn settled(tracker: &MoneyTracker, world: &World, store: &LedgerState
         let Some(now) = store.sessions.get(session).filter(|one| one.phase != Phase::Settled) else {
             continue;
         };
-        let lives = held.writer.is_some_and(|(host, boot)| {
-            world.host(host).running().is_some_and(|running| running.boot == boot)
-        });
+        let lives = [held.writer, held.heir]
+            .into_iter()
+            .flatten()
+            .any(|(host, boot)| world.host(host).running().is_some_and(|running| running.boot == boot));
         if (swept || lives && !held.is_late) && is_chained(store.entries_of(session)) {
             let who = held.writer.map_or("somebody", |(host, _)| world.name(host));
             return Err(Broken::new(

@@ -24,6 +24,10 @@ pub(in crate::oracles) struct Held {
     pub(super) scope: Scope,
     /// Which boot of which host asked for it.
     pub(super) writer: Option<(HostIx, u32)>,
+    /// The boot that has closed it by opening the next session of its scope, and knows that.
+    pub(super) heir: Option<(HostIx, u32)>,
+    /// The session that its opening closed.
+    superseded: Option<SessionId>,
     /// Its writer had given it up by then, and leaves it to a sweep: it was to be closed before it was there, or the store
     /// lost that it was settled, or that its journal was altered.
     pub(super) is_late: bool,
@@ -121,7 +125,16 @@ impl MoneyTracker {
                 let writer = self.openers.get(session).copied();
                 let (phase, taken, stamp) = (Phase::Open, Vec::new(), transaction.wall);
                 let is_late = self.given_up.contains(session);
-                let held = Held { scope: scope.clone(), writer, is_late, phase, taken, stamp };
+                let held = Held {
+                    scope: scope.clone(),
+                    writer,
+                    heir: None,
+                    superseded: superseded.clone(),
+                    is_late,
+                    phase,
+                    taken,
+                    stamp,
+                };
                 self.sessions.entry(session.clone()).or_insert(held);
                 if let Some(before) = superseded.as_ref().and_then(|id| self.sessions.get_mut(id)) {
                     before.phase = before.phase.max(Phase::Netting);
@@ -197,8 +210,16 @@ impl MoneyTracker {
                 self.openers.insert(session.clone(), (step.host, step.boot));
             }
         }
+        for event in step.events {
+            let Event::Netting(NettingEvent::Opened { session, .. }) = event else { continue };
+            concerned = true;
+
+            let previous = self.sessions.get(session).and_then(|held| held.superseded.clone());
+            if let Some(previous) = previous.and_then(|previous| self.sessions.get_mut(&previous)) {
+                previous.heir = Some((step.host, step.boot));
+            }
+        }
         concerned
-            || step.events.iter().any(|event| matches!(event, Event::Netting(NettingEvent::Opened { .. })))
     }
 
     pub(super) fn down(&mut self, host: HostIx) {

@@ -11,10 +11,11 @@ use firedrill_core::time::Instant;
 use super::episode::{Before, Change, Episode};
 use super::host_set::HostSet;
 use super::ledger::Ledger;
-use super::settings::{Platform, Settings, before, is_uniform_but_for_rate, seconds};
+use super::settings::{Platform, Settings, before, is_common_seed, is_uniform_but_for_rate, seconds};
 use crate::engine::api::Health;
 use crate::engine::{Fault, OwnFault};
 use crate::scenario::engines::WALL_AT_START;
+use crate::scenario::hosts::own_list;
 use crate::scenario::model::{DiskHealth, HostIx, Scenario};
 use crate::truth::world::World;
 
@@ -52,6 +53,7 @@ pub(super) struct Process {
     pub(super) has_refused_counter: bool,
     /// What the core contributes to readiness.
     pub(super) is_ready: bool,
+    pub(super) ready_since: Instant,
     pub(super) lease: Lease,
     pub(super) tip_rose_at: Instant,
     pub(super) sealed_at: Option<Instant>,
@@ -106,15 +108,19 @@ pub(super) struct Facts {
 
     /// The windows that were issued before the drill.
     pub(super) issued: u64,
-    /// The hosts that run from the start. In a uniform cluster, they are the seeds of all hosts.
+    /// The hosts that run from the start, and those among them that all other hosts have as seeds.
+    pub(super) starters: HostSet,
     pub(super) seeds: HostSet,
     pub(super) has_seed_names: bool,
+    /// Whether any host boots with a node list of its own.
+    pub(super) has_own_lists: bool,
     /// Each of these changes for good with the first fault of its kind.
     pub(super) has_plain_network: bool,
     pub(super) has_right_rates: bool,
     pub(super) has_right_clocks: bool,
     pub(super) has_all_rows: bool,
     has_moved: bool,
+    pub(super) has_failed_lookups: bool,
     pub(super) has_strangers: bool,
     pub(super) has_had_absence: bool,
     has_outgrown: bool,
@@ -155,6 +161,17 @@ impl Facts {
     /// Whether any node finds these hosts by itself, even after it has forgotten them.
     pub(super) const fn are_seeds(&self, hosts: HostSet) -> bool {
         hosts.minus(self.seeds).is_empty()
+    }
+
+    /// Whether the nodes have been connected since before that moment, and nothing has happened to them.
+    pub(super) fn is_settled_at(&self, moment: Instant) -> bool {
+        self.settled_since().is_some_and(|since| since <= moment)
+    }
+
+    /// Whether gossip and issuance have let a node be ready for so long before that moment that its probe shows it.
+    pub(super) fn has_stood_by_at(&self, host: HostIx, moment: Instant) -> bool {
+        let process = self.process(host);
+        process.is_ready && process.ready_since.after(seconds(1)) <= moment
     }
 
     /// Whether a fault acts on any link.
@@ -280,6 +297,7 @@ impl Facts {
         let rate = |host: &crate::scenario::model::Host| host.issuance.as_ref().map(|issuance| issuance.rate);
         let has_one_rate = hosts.iter().all(|host| rate(host) == rate(&hosts[0]));
         let is_uniform_but_for_rate = is_uniform_but_for_rate(scenario);
+        let all: HostSet = (0..hosts.len()).map(HostIx).collect();
 
         Self {
             now: Instant::ZERO,
@@ -294,13 +312,16 @@ impl Facts {
             differs_only_in_rate: is_uniform_but_for_rate && !has_one_rate,
 
             issued: hosts[0].issued,
-            seeds: (0..hosts.len()).map(HostIx).filter(|host| hosts[host.0].from_start).collect(),
+            starters: all.filter(|host| hosts[host.0].from_start),
+            seeds: all.filter(|host| is_common_seed(hosts, &hosts[host.0])),
+            has_own_lists: all.iter().any(|host| own_list(hosts, host).is_some()),
             has_seed_names: scenario.seeds_by_name,
             has_plain_network: net.loss_ppm == 0 && net.reorder_ppm == 0 && net.bandwidth.is_none(),
             has_right_rates: true,
             has_right_clocks: is_after_genesis && (hosts.len() == 1 || hosts.iter().all(is_on_time)),
             has_all_rows: true,
             has_moved: false,
+            has_failed_lookups: false,
             has_strangers: false,
             has_had_absence: false,
             has_outgrown: false,

@@ -58,6 +58,9 @@ pub(super) struct Client {
     /// Whether any fault has ever failed or delayed its requests, and whether one has delayed them.
     pub(super) was_impaired: bool,
     pub(super) was_slow: bool,
+    /// When a fault first changed its way to the store, and how often faults and repairs have done so.
+    pub(super) first_fault_at: Option<Instant>,
+    pub(super) changes: u32,
     /// Whether the running boot has been ready and able to commit.
     pub(super) was_ready: bool,
 
@@ -85,6 +88,8 @@ pub(super) struct Client {
     pub(super) evicted_at: Option<Instant>,
     pub(super) readmitted_at: Instant,
     pub(super) listed_at: Instant,
+    /// When it was last added to a list that had other nodes.
+    pub(super) joined_at: Option<Instant>,
     /// When it was last evicted, readmitted or removed from the list.
     pub(super) unlisted_at: Instant,
     /// How often it was added to the list since its last clean stop.
@@ -96,6 +101,8 @@ pub(super) struct Client {
 pub(super) struct Session {
     /// None once that boot has ended, or if it may not know that the session is open.
     pub(super) writer: Option<HostIx>,
+    /// The node that has closed it by opening the next session of its scope, and when. None for the same reasons.
+    pub(super) heir: Option<(HostIx, Instant)>,
     pub(super) opened_at: Instant,
     pub(super) newest_at: Instant,
     pub(super) full_at: Option<Instant>,
@@ -121,6 +128,8 @@ pub(super) struct Ledger {
     pub(super) has_tampering: bool,
     pub(super) has_clock_step: bool,
     pub(super) has_late_requests: bool,
+    has_unsynced_commits: bool,
+    pub(super) has_eviction: bool,
     pub(super) has_redirect: bool,
     pub(super) has_move: bool,
     has_late_takeover: bool,
@@ -184,12 +193,15 @@ impl Ledger {
             usable_from: Instant::ZERO,
             was_impaired: false,
             was_slow: false,
+            first_fault_at: None,
+            changes: 0,
             was_ready: false,
             accepted_at: None,
             transferred_after_backup_at: None,
             evicted_at: None,
             readmitted_at: Instant::ZERO,
             listed_at: Instant::ZERO,
+            joined_at: None,
             database: Database::Original,
             booted_on: Database::Original,
             booted_at: Instant::ZERO,
@@ -218,6 +230,8 @@ impl Ledger {
             has_tampering: false,
             has_clock_step: false,
             has_late_requests: false,
+            has_unsynced_commits: false,
+            has_eviction: false,
             has_redirect: false,
             has_move: false,
             has_late_takeover: false,
@@ -239,7 +253,9 @@ impl Ledger {
 
     /// Whether no node has a reason to refuse the store.
     pub(super) fn is_trusted(&self) -> bool {
-        !self.has_redirect && self.clients.iter().all(|client| client.state_folder.is_none())
+        let may_have_lost = self.has_unsynced_commits && self.crashed_at.is_some();
+        let refuses_losses = self.clients.iter().any(|client| client.state_folder.is_some());
+        !(self.has_redirect || (may_have_lost && refuses_losses))
     }
 
     /// Whether every node has had take-over from its first start, and the list has never gone back.
@@ -264,10 +280,11 @@ impl Ledger {
 
     /// The answer to the opening of its newest sessions may be lost or late, and their age counts from that answer.
     fn doubt_sessions(&mut self, now: Instant, host: HostIx, settings: &Settings) {
-        for session in self.sessions.values_mut().filter(|session| session.writer == Some(host)) {
-            if now.since(session.opened_at) <= settings.trip() + settings.lag() {
-                session.writer = None;
-            }
+        let is_recent = |at: Instant| now.since(at) <= settings.trip() + settings.lag();
+
+        for session in self.sessions.values_mut() {
+            session.writer.take_if(|writer| *writer == host && is_recent(session.opened_at));
+            session.heir.take_if(|(heir, at)| *heir == host && is_recent(*at));
         }
     }
 
@@ -291,8 +308,9 @@ impl Ledger {
     }
 
     pub(super) fn down(&mut self, host: HostIx) {
-        for session in self.sessions.values_mut().filter(|session| session.writer == Some(host)) {
-            session.writer = None;
+        for session in self.sessions.values_mut() {
+            session.writer.take_if(|writer| *writer == host);
+            session.heir.take_if(|(heir, _)| *heir == host);
         }
     }
 
@@ -300,6 +318,7 @@ impl Ledger {
         match fault {
             StoreFault::Way { host, spec } => {
                 self.doubt_sessions(now, *host, settings);
+                self.has_unsynced_commits |= spec.state == StoreState::Unsynced;
                 self.has_late_requests |= spec.state == StoreState::Ambiguous;
 
                 let client = &mut self.clients[host.0];
@@ -308,6 +327,8 @@ impl Ledger {
                     return;
                 }
                 client.payment = None;
+                client.first_fault_at.get_or_insert(now);
+                client.changes += 1;
                 client.was_impaired |= !client.is_unimpaired();
                 client.was_slow |= !spec.latency.is_zero();
 
@@ -377,6 +398,9 @@ impl Ledger {
             ExtraFault::Takeover => self.has_late_takeover = true,
             ExtraFault::Eviction { is_evicted, .. } => {
                 let Some(host) = evicted else { return };
+                self.has_eviction = true;
+                self.written_at = Some(now);
+
                 let client = &mut self.clients[host.0];
                 if std::mem::replace(&mut client.is_evicted, *is_evicted) != *is_evicted {
                     client.unlisted_at = now;
@@ -406,8 +430,12 @@ impl Ledger {
     /// A heartbeat has changed the node list.
     pub(super) fn listed(&mut self, now: Instant, list: HostSet) {
         for host in list.minus(self.list).iter() {
-            self.clients[host.0].rejoins += u32::from(!self.list.is_empty());
-            self.clients[host.0].listed_at = now;
+            let client = &mut self.clients[host.0];
+            client.listed_at = now;
+            if !self.list.is_empty() {
+                client.rejoins += 1;
+                client.joined_at = Some(now);
+            }
         }
         for host in self.list.minus(list).iter() {
             self.clients[host.0].unlisted_at = now;
@@ -466,12 +494,15 @@ impl Ledger {
         let client = &mut self.clients[host.0];
 
         match (transaction.request, transaction.answer) {
-            (Request::Open { session, .. }, Answer::Opened { .. }) => {
+            (Request::Open { session, .. }, Answer::Opened { superseded }) => {
                 let is_prompt =
                     client.is_unimpaired() && client.hangs_until <= now && !self.has_late_requests;
                 // A request of the previous process may still have been in flight.
                 let is_of_this_boot = now.since(client.booted_at) > settings.trip() + settings.lag();
                 let writer = (is_prompt && is_of_this_boot && awake.contains(host)).then_some(host);
+                if let Some(previous) = superseded.as_ref().and_then(|id| self.sessions.get_mut(id)) {
+                    previous.heir = writer.map(|heir| (heir, now));
+                }
 
                 let is_unsettled = transaction
                     .store
@@ -482,7 +513,14 @@ impl Ledger {
                     self.opened_at = now;
                     self.sessions.insert(
                         session.clone(),
-                        Session { writer, opened_at: now, newest_at: now, full_at: None, is_settled: false },
+                        Session {
+                            writer,
+                            heir: None,
+                            opened_at: now,
+                            newest_at: now,
+                            full_at: None,
+                            is_settled: false,
+                        },
                     );
                     self.unsettled_max = self.unsettled_max.max(self.sessions.len());
                 }

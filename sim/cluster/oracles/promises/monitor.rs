@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use firedrill::campaign::{PromiseResult, Timing};
+use firedrill::campaign::{PromiseOutcome, PromiseResult, Timing};
 use firedrill::outcome::Violation;
 use firedrill_core::netting::machine::Call;
 use firedrill_core::time::Instant;
@@ -16,12 +16,13 @@ use super::host_set::{HOSTS_MAX, HostSet};
 use super::ledger::{STEADY, Silence};
 use super::observed;
 use super::row::{Check, Due, Evidence, Paying, Promise, RULE, Simulates, Timed};
-use super::settings::Platform;
+use super::settings::{Platform, is_common_seed};
 use super::table::promises;
 use crate::engine::api::{CallNumber, Observation, Operation};
 use crate::engine::{ExtraFault, Fault, Loss, OwnFault, Step, Transaction, call_words};
 use crate::oracles::rule::{Rule, violation};
 use crate::oracles::subsystem::Subsystem;
+use crate::scenario::Folding;
 use crate::scenario::model::{HostIx, Scenario};
 use crate::truth::broken::{Broken, clock, span};
 use crate::truth::look::Changed;
@@ -44,6 +45,8 @@ struct Watched {
     pending: Vec<Option<Pending>>,
     is_kept: bool,
     is_broken: bool,
+    /// How often the conditions ended while a deadline was running.
+    excluded: u64,
     slowest: Option<Timing>,
 }
 
@@ -82,6 +85,7 @@ impl Monitor {
             pending: vec![None; hosts.len()],
             is_kept: false,
             is_broken: false,
+            excluded: 0,
             slowest: None,
         };
 
@@ -101,11 +105,14 @@ impl Monitor {
     /// What the drill has shown. If it has failed, the invariants have not judged all that happened.
     pub(crate) fn results(&self, broken_rule: Option<&str>) -> Vec<PromiseResult> {
         let mut results = Vec::new();
-        for Watched { promise, is_kept, is_broken, slowest, .. } in &self.timed {
-            if *is_broken {
-                results.push(PromiseResult::broken(promise.name));
-            } else if *is_kept {
-                results.push(PromiseResult::kept(promise.name, *slowest));
+        for &Watched { promise, is_kept, is_broken, excluded, slowest, .. } in &self.timed {
+            if is_broken {
+                results.push(PromiseResult::new(promise.name, PromiseOutcome::Broken));
+            } else if is_kept {
+                results.push(PromiseResult::new(promise.name, PromiseOutcome::Kept(slowest)));
+            }
+            if excluded > 0 {
+                results.push(PromiseResult::new(promise.name, PromiseOutcome::Excluded(excluded)));
             }
         }
 
@@ -114,12 +121,12 @@ impl Monitor {
             let is_judged_by_it = |promise: &&Promise| matches!(promise.check, Check::Invariant { rule, .. } if rule == broken_rule);
             let mut judged = promises().filter(is_judged_by_it);
             if let (Some(promise), None) = (judged.next(), judged.next()) {
-                results.push(PromiseResult::broken(promise.name));
+                results.push(PromiseResult::new(promise.name, PromiseOutcome::Broken));
             }
         } else {
             let has_state = |promise: &&&Promise| matches!(promise.check, Check::Invariant { evidence: Evidence::State(holds), .. } if holds(&self.facts));
             let tried = self.tried.iter().chain(self.untried.iter().filter(has_state));
-            results.extend(tried.map(|promise| PromiseResult::kept(promise.name, None)));
+            results.extend(tried.map(|promise| PromiseResult::new(promise.name, PromiseOutcome::Exercised)));
         }
         results
     }
@@ -174,6 +181,7 @@ impl Monitor {
 
         let evicted =
             if let ExtraFault::Eviction { node, .. } = fault { self.facts.host_of(node) } else { None };
+        self.facts.has_failed_lookups |= matches!(fault, ExtraFault::FailLookups(_));
         self.facts.ledger.extra_fault(self.facts.now, fault, evicted);
         self.evaluate(world, Affected::All)
     }
@@ -335,7 +343,7 @@ impl Monitor {
             let timed = promise.timed().expect("only promises with a deadline are watched");
             for host in (0..self.facts.hosts.len()).map(HostIx) {
                 let Some(due) = (timed.due)(&self.facts, host) else {
-                    watched.pending[host.0] = None;
+                    watched.excluded += u64::from(watched.pending[host.0].take().is_some());
                     continue;
                 };
 
@@ -386,6 +394,24 @@ impl Watched {
             Ok(ends_at)
         }
     }
+}
+
+/// A setting of a drill that the conditions of many promises exclude.
+pub(crate) fn excluded_setting(drill: &Scenario) -> Option<&'static str> {
+    let hosts = &drill.hosts;
+    let settings = [
+        (drill.oracles_off.contains_key(RULE.name), "the invariant `promises` turned off"),
+        (drill.net.loss_ppm > 0, "loss of frames"),
+        (drill.net.reorder_ppm > 0, "reordering of frames"),
+        (drill.net.bandwidth.is_some(), "a limit of bandwidth"),
+        (drill.same_millisecond, "boots in the same millisecond"),
+        (Folding::of(&hosts[0].config).is_off(0), "folds turned off"),
+        (
+            hosts.iter().any(|host| host.from_start && !is_common_seed(hosts, host)),
+            "nodes that are not seeds of all others",
+        ),
+    ];
+    settings.into_iter().find_map(|(is_set, setting)| is_set.then_some(setting))
 }
 
 #[cold]

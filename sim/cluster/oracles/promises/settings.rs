@@ -189,7 +189,13 @@ impl Settings {
     }
 }
 
-/// Whether the hosts form one cluster with one configuration for the whole drill, apart from `rate`, and each can find all others.
+/// Whether a host runs from the start, and every other host has it as a seed.
+pub(super) fn is_common_seed(hosts: &[Host], seed: &Host) -> bool {
+    let mut others = hosts.iter().filter(|other| other.name != seed.name);
+    seed.from_start && others.all(|other| other.config.seed_peers.contains(&seed.listens_at()))
+}
+
+/// Whether the hosts form one cluster with one configuration for the whole drill, apart from `rate`.
 pub(super) fn is_uniform_but_for_rate(scenario: &Scenario) -> bool {
     let hosts = &scenario.hosts;
     let first = &hosts[0];
@@ -210,13 +216,11 @@ pub(super) fn is_uniform_but_for_rate(scenario: &Scenario) -> bool {
             && netting(host) == netting(first)
     };
     let is_reachable = |host: &Host| {
-        let others = hosts.iter().filter(|other| other.name != host.name);
-        let mut seeds = others.clone().filter(|other| other.from_start);
+        let mut others = hosts.iter().filter(|other| other.name != host.name);
 
         host.config.advertised() == host.listens_at()
             && !Folding::of(&host.config).is_off(0)
-            && others.clone().all(|other| other.id != host.id)
-            && seeds.all(|seed| host.config.seed_peers.contains(&seed.listens_at()))
+            && others.all(|other| other.id != host.id)
     };
 
     let is_reconfigured = scenario.steps.iter().any(|step| step.action.args.config("config").is_some());

@@ -2,14 +2,15 @@
 
 use std::time::Duration;
 
+use firedrill_core::config::NettingConfig;
 use firedrill_core::time::micros;
 
 use super::ledger::SILENT;
 use super::settings::{Platform, Settings};
 use crate::planning::draw::Draw;
-use crate::planning::planned::{self, NOWHERE, Planned, call, one, repeat};
+use crate::planning::planned::{self, NOWHERE, Planned, call, one, repeat, takeover};
 use crate::scenario::catalog::{action, on};
-use crate::scenario::hosts::list_nodes;
+use crate::scenario::hosts::{add_latecomer, list_nodes};
 use crate::scenario::model::{
     Action, Host, HostIx, LinkSpec, Scenario, Target, Transfers, Value, Work, Workload,
 };
@@ -35,11 +36,42 @@ pub(super) fn offset(ms: u64, is_forward: bool) -> Value {
     Value::Offset(if is_forward { us } else { -us })
 }
 
+/// What a campaign would need in order to try a promise, such as "fencing".
+pub(crate) type Lack = &'static str;
+
+/// Where the settings of a cluster come from, which decides what a situation may do to them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Origin {
+    /// Nothing may change.
+    File,
+    /// A situation may turn on what its promise is about.
+    Defaults,
+    /// It may also change numbers, to reach its point sooner.
+    Random,
+}
+
+/// A cluster with its settings, including those for which a scenario has steps.
+pub(crate) struct Deployment {
+    pub(crate) origin: Origin,
+    pub(crate) hosts: Vec<Host>,
+    pub(crate) net: LinkSpec,
+    pub(crate) has_takeover: bool,
+    pub(crate) has_state_folders: bool,
+    pub(crate) has_seed_names: bool,
+}
+
 pub(crate) struct Situation {
     pub(super) draw: Draw,
     pub(super) hosts: Vec<Host>,
     pub(crate) settings: Settings,
-    pub(super) has_seed_names: bool,
+    origin: Origin,
+    pub(super) has_takeover: bool,
+    has_state_folders: bool,
+    has_seed_names: bool,
+    /// From when on the operator accepts the losses that nodes with a state folder report.
+    pub(super) accepts_losses_ms: Option<u64>,
+    /// The first setting that the situation needs, and may not change.
+    lack: Option<Lack>,
     /// Whether random calls would disturb it.
     pub(crate) is_scripted: bool,
     net: LinkSpec,
@@ -52,18 +84,59 @@ pub(crate) struct Situation {
 }
 
 impl Situation {
-    pub(crate) fn new(draw: Draw, hosts: Vec<Host>, net: LinkSpec, platform: Platform) -> Self {
+    pub(crate) fn new(draw: Draw, deployment: Deployment, platform: Platform) -> Self {
+        let Deployment { origin, hosts, net, has_takeover, has_state_folders, has_seed_names } = deployment;
+
         Self {
             draw,
             settings: Settings::new(&hosts, &net, platform),
             hosts,
-            has_seed_names: false,
+            origin,
+            has_takeover,
+            has_state_folders,
+            has_seed_names,
+            accepts_losses_ms: None,
+            lack: None,
             is_scripted: false,
             net,
             planned: Vec::new(),
             repeated: Vec::new(),
             workloads: Vec::new(),
             end_ms: 0,
+        }
+    }
+
+    /// Gives up on the settings of a file, unless they have what the promise is about. The caller then sets that in any case.
+    pub(super) fn require(&mut self, is_set: bool, lack: Lack) {
+        if !is_set && self.origin == Origin::File {
+            self.lack.get_or_insert(lack);
+        }
+    }
+
+    pub(super) fn require_state_folders(&mut self) {
+        self.require(self.has_state_folders, "a step with state_folder = \"all\" at 0s");
+        self.has_state_folders = true;
+    }
+
+    pub(super) fn require_seed_names(&mut self) {
+        self.require(self.has_seed_names, "nodes.seeds_by_name");
+        self.has_seed_names = true;
+    }
+
+    pub(super) const fn netting(&self) -> &NettingConfig {
+        self.settings.netting.as_ref().expect("the promise needs netting")
+    }
+
+    /// Changes the netting of all hosts, after [`Self::require`].
+    pub(super) fn configure(&mut self, change: impl Fn(&mut NettingConfig)) {
+        let configs = self.hosts.iter_mut().filter_map(|host| host.netting.as_mut());
+        configs.chain(&mut self.settings.netting).for_each(change);
+    }
+
+    /// Changes random settings. The situation has to cope with all others as they are.
+    pub(super) fn tune(&mut self, change: impl Fn(&mut NettingConfig)) {
+        if self.origin == Origin::Random {
+            self.configure(change);
         }
     }
 
@@ -103,6 +176,11 @@ impl Situation {
 
     pub(super) fn wait_until(&mut self, at_ms: u64) {
         self.end_ms = self.end_ms.max(at_ms);
+    }
+
+    /// Goes on for this long after everything that is planned.
+    pub(super) const fn wait_for(&mut self, span_ms: u64) {
+        self.end_ms += span_ms;
     }
 
     pub(super) fn host(&mut self) -> HostIx {
@@ -149,12 +227,25 @@ impl Situation {
         let last = HostIx(self.hosts.len() - 1);
         let address = self.hosts[last.0].listens_at();
 
+        self.name_issuer(HostIx(0));
         self.hosts[last.0].from_start = false;
+        self.hosts[last.0].issued = 0;
         for host in &mut self.hosts {
             host.config.seed_peers.retain(|seed| *seed != address);
         }
         list_nodes(&mut self.hosts);
         last
+    }
+
+    /// A latecomer that is not an elector.
+    pub(super) fn newcomer(&mut self) -> HostIx {
+        if self.settings.issuance.as_ref().is_none_or(|issuance| issuance.eligible.is_empty()) {
+            return self.hold_back_last();
+        }
+
+        add_latecomer(&mut self.hosts);
+        self.settings.hosts = self.hosts.len();
+        HostIx(self.hosts.len() - 1)
     }
 
     pub(crate) fn work(&mut self, work: Work, every_ms: u64) {
@@ -175,11 +266,28 @@ impl Situation {
     }
 
     /// The drill, which goes on for `span` after its last step.
-    pub(crate) fn scenario(self, seed: u64, span: Duration) -> Scenario {
+    pub(crate) fn scenario(self, seed: u64, span: Duration) -> Result<Scenario, Lack> {
+        if let Some(lack) = self.lack {
+            return Err(lack);
+        }
+
+        let mut planned = Vec::new();
+        if self.has_takeover {
+            planned.push(Planned { at_ms: 0, lasts_ms: None, action: takeover() });
+        }
+        if self.has_state_folders {
+            planned.push(Planned {
+                at_ms: 0,
+                lasts_ms: self.accepts_losses_ms,
+                action: on("state_folder", Target::ALL),
+            });
+        }
+        planned.extend(self.planned);
+
         // The deadline has to pass within the drill, since its end undoes the faults.
         let limit_ms = self.end_ms + ms(span) + 1_000;
 
-        let drill = planned::drill("promises", seed, limit_ms, self.planned);
+        let drill = planned::drill("promises", seed, limit_ms, planned);
         let mut drill = Scenario {
             hosts: self.hosts,
             net: self.net,
@@ -191,6 +299,6 @@ impl Situation {
         for (action, from_ms, every_ms) in self.repeated {
             repeat(&mut drill, action, from_ms, every_ms, limit_ms);
         }
-        drill
+        Ok(drill)
     }
 }

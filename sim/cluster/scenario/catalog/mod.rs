@@ -59,7 +59,8 @@ pub const TOP: &[Key] = &[
     key(
         "config_for",
         kinds::CONFIG_FOR,
-        "Configuration of individual hosts, which overrides `config` key by key.",
+        "Configuration of individual hosts, which overrides `config` key by key. A host with its own \
+         `netting.nodes` has that list at each start. It gets only those changes of the list that are made while it runs.",
     ),
     key(
         "config_restarted",

@@ -12,7 +12,8 @@ use firedrill_core::config::{
 use firedrill_core::id::NodeId;
 
 use crate::scenario::folding::declared_facts;
-use crate::scenario::model::Host;
+use crate::scenario::hosts::own_list;
+use crate::scenario::model::{Host, HostIx};
 use crate::scenario::nodes::{SECRET, Seeds, address};
 
 /// Keys of a section with their values.
@@ -112,7 +113,12 @@ impl Layers {
 
 fn others(hosts: &[Host]) -> Vec<Section> {
     let issuance = Section::of("issuance", hosts, |host| host.issuance.as_ref().map(issuance));
-    let netting = Section::of("netting", hosts, |host| host.netting.as_ref().map(netting));
+    let mut netting = Section::of("netting", hosts, |host| host.netting.as_ref().map(netting));
+    for (ix, entries) in netting.iter_mut().flat_map(|section| &mut section.single).enumerate() {
+        if let Some(list) = own_list(hosts, HostIx(ix)) {
+            entries.push(("nodes", Written::texts(list.iter().map(NodeId::as_str))));
+        }
+    }
     let sweep = Section::of("netting.sweep", hosts, |host| host.netting.as_ref().map(sweep));
     let credit =
         Section::of("netting.credit", hosts, |host| host.netting.as_ref()?.credit.as_ref().map(credit));

@@ -32,7 +32,7 @@ pub(crate) use self::play::play_limited;
 pub use self::play::{Job, Plan, Progress, Wish, play};
 pub(crate) use self::promises::PromiseRow;
 #[doc(hidden)]
-pub use self::promises::{PromiseResult, Promises, Timing};
+pub use self::promises::{PromiseOutcome, PromiseResult, Promises, Timing};
 pub(crate) use self::rate::{measure, seeds_unmeasured};
 #[doc(hidden)]
 pub use self::report::INPUTS_TIMES_MEDIAN;

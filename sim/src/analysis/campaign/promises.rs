@@ -31,29 +31,45 @@ impl Timing {
     }
 }
 
-/// What one drill showed of a promise whose conditions it met.
+/// What one drill showed of a promise.
 #[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct PromiseResult {
     pub name: &'static str,
-    pub is_broken: bool,
-    /// None if the promise has no deadline, or was broken.
-    pub slowest: Option<Timing>,
+    pub outcome: PromiseOutcome,
+}
+
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum PromiseOutcome {
+    /// Its own check has passed. A promise with a deadline comes with its slowest time.
+    Kept(Option<Timing>),
+    /// Its conditions were met and the drill has passed, but it has no check of its own.
+    Exercised,
+    Broken,
+    /// The drill was generated for it, and has failed another check.
+    Failed,
+    /// The drill was generated for it, and has never met its conditions. It may have this setting, which conditions exclude.
+    Unjudged(Option<&'static str>),
+    /// Its conditions did not hold to the end of this many occasions.
+    Excluded(u64),
 }
 
 impl PromiseResult {
-    pub const fn kept(name: &'static str, slowest: Option<Timing>) -> Self {
-        Self { name, is_broken: false, slowest }
+    pub const fn new(name: &'static str, outcome: PromiseOutcome) -> Self {
+        Self { name, outcome }
     }
 
-    pub const fn broken(name: &'static str) -> Self {
-        Self { name, is_broken: true, slowest: None }
+    /// Whether the drill has met the conditions of the promise, and found nothing wrong.
+    pub const fn has_passed(&self) -> bool {
+        matches!(self.outcome, PromiseOutcome::Kept(_) | PromiseOutcome::Exercised)
     }
 }
 
 /// One promise in a report.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct PromiseRow {
     pub(crate) name: String,
     pub(crate) claim: String,
@@ -64,7 +80,40 @@ pub(crate) struct PromiseRow {
     /// The numbers of drills.
     pub(crate) kept: u64,
     pub(crate) broken: u64,
+    #[serde(default)]
+    pub(crate) exercised: u64,
+    #[serde(default)]
+    pub(crate) failed: u64,
+    #[serde(default)]
+    pub(crate) unjudged: u64,
+    /// The number of occasions, of which a drill can have several.
+    #[serde(default)]
+    pub(crate) excluded: u64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) excluded_by: Option<String>,
     pub(crate) slowest: Option<Timing>,
+}
+
+impl PromiseRow {
+    fn add(&mut self, outcome: PromiseOutcome) {
+        match outcome {
+            PromiseOutcome::Kept(slowest) => {
+                self.kept += 1;
+                self.slowest = Timing::slower(self.slowest, slowest);
+            }
+            PromiseOutcome::Exercised => self.exercised += 1,
+            PromiseOutcome::Broken => self.broken += 1,
+            PromiseOutcome::Failed => self.failed += 1,
+            PromiseOutcome::Unjudged(setting) => self.add_unjudged(1, setting.map(str::to_owned)),
+            PromiseOutcome::Excluded(occasions) => self.excluded += occasions,
+        }
+    }
+
+    fn add_unjudged(&mut self, drills: u64, setting: Option<String>) {
+        self.unjudged += drills;
+        // Any of the settings would do, but the choice must not depend on the order of the drills.
+        self.excluded_by = self.excluded_by.take().max(setting);
+    }
 }
 
 /// The promises that a campaign reports on. Empty for most campaigns.
@@ -77,25 +126,27 @@ impl Promises {
     pub fn list(&mut self, name: &str, claim: &str, source: &str, needs: Option<&str>) {
         let [name, claim, source] = [name, claim, source].map(str::to_owned);
         let needs = needs.map(str::to_owned);
-        self.0.push(PromiseRow { name, claim, source, needs, kept: 0, broken: 0, slowest: None });
+        self.0.push(PromiseRow { name, claim, source, needs, ..PromiseRow::default() });
     }
 
     pub const fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
-    /// How many drills have kept or broken a promise.
+    /// How many drills have met the conditions of a promise, or failed on the way.
     pub fn tried(&self, name: &str) -> u64 {
-        self.0.iter().find(|row| row.name == name).map_or(0, |row| row.kept + row.broken)
+        self.0
+            .iter()
+            .find(|row| row.name == name)
+            .map_or(0, |row| row.kept + row.exercised + row.broken + row.failed)
     }
 
     /// Results for promises that are not listed are ignored.
     pub(super) fn add(&mut self, results: &[PromiseResult]) {
-        for row in &mut self.0 {
-            let Some(result) = results.iter().find(|result| result.name == row.name) else { continue };
-            row.kept += u64::from(!result.is_broken);
-            row.broken += u64::from(result.is_broken);
-            row.slowest = Timing::slower(row.slowest, result.slowest);
+        for result in results {
+            if let Some(row) = self.0.iter_mut().find(|row| row.name == result.name) {
+                row.add(result.outcome);
+            }
         }
     }
 
@@ -107,6 +158,10 @@ impl Promises {
             };
             row.kept += theirs.kept;
             row.broken += theirs.broken;
+            row.exercised += theirs.exercised;
+            row.failed += theirs.failed;
+            row.excluded += theirs.excluded;
+            row.add_unjudged(theirs.unjudged, theirs.excluded_by);
             row.slowest = Timing::slower(row.slowest, theirs.slowest);
         }
     }
@@ -126,16 +181,22 @@ mod tests {
     #[test]
     fn the_slowest_time_is_the_one_closest_to_its_deadline_in_any_order_of_shards() {
         let timing = |took, deadline| Timing::new(Duration::from_secs(took), Duration::from_secs(deadline));
-        let long = PromiseResult::kept("failover", Some(timing(50, 100)));
-        let close = PromiseResult::kept("failover", Some(timing(9, 10)));
-        let broken = PromiseResult::broken("failover");
+        let result = |outcome| PromiseResult::new("failover", outcome);
+        let long = result(PromiseOutcome::Kept(Some(timing(50, 100))));
+        let close = result(PromiseOutcome::Kept(Some(timing(9, 10))));
+        let broken = result(PromiseOutcome::Broken);
+        let failed = result(PromiseOutcome::Failed);
+        let lossy = result(PromiseOutcome::Unjudged(Some("loss")));
+        let excluded = result(PromiseOutcome::Excluded(3));
+        let slow = result(PromiseOutcome::Unjudged(Some("latency")));
 
-        let whole = table(&[long, close, broken]);
+        let whole = table(&[long, lossy, close, broken, failed, slow, excluded]);
         let row = &whole.0[0];
         assert_eq!((row.kept, row.broken, row.slowest), (2, 1, Some(timing(9, 10))));
+        assert_eq!((row.failed, row.unjudged, row.excluded), (1, 2, 3));
 
-        let mut merged = table(&[broken, close]);
-        merged.merge(table(&[long]));
+        let mut merged = table(&[slow, broken, close]);
+        merged.merge(table(&[long, failed, lossy, excluded]));
         assert_eq!(merged, whole);
     }
 }

@@ -69,18 +69,19 @@ function survivalTable() {
 function promiseTable() {
   if (!promises) return null;
 
-  const marks = { kept: "✓ ", broken: "✗ ", not_tried: "" };
-    const withCode = (text) => text.split("`").map((part, index) => (index % 2 ? make("code", {}, part) : part));
-  const row = ({ name, claim, source, standing, result, needs, slowest, deadline }) => make("tr", {},
+  const marks = { kept: "✓ ", broken: "✗ ", failed: "✗ " };
+  const withCode = (text) => text.split("`").map((part, index) => (index % 2 ? make("code", {}, part) : part));
+  const row = ({ name, claim, source, standing, result, needs, excluded, slowest, deadline }) => make("tr", {},
     make("th", { scope: "row", title: source }, make("b", {}, name), " ", withCode(claim)),
-    make("td", { class: standing }, marks[standing] + result),
-    needs ? make("td", { colspan: 2 }, needs) : [make("td", {}, slowest), make("td", {}, deadline)]);
-const brokenFirst = [...promises.rows].sort((one, other) => (other.standing === "broken") - (one.standing === "broken"));
+    make("td", { class: standing }, (marks[standing] ?? "") + result),
+    needs ? make("td", { colspan: 3 }, needs) : [make("td", {}, excluded), make("td", {}, slowest), make("td", {}, deadline)]);
+  const isBad = ({ standing }) => standing === "broken" || standing === "failed";
+  const brokenFirst = [...promises.rows].sort((one, other) => isBad(other) - isBad(one));
 
   return make("section", { class: "cover", id: "promises" },
     make("h2", {}, "Promises", make("small", {}, `${promises.summary}; the slowest time is the one closest to its own deadline`)),
     make("table", {},
-      make("thead", {}, make("tr", {}, ["promise", "drills", "slowest", "deadline"].map((name) => make("th", { scope: "col" }, name)))),
+      make("thead", {}, make("tr", {}, ["promise", "drills", "excluded", "slowest", "deadline"].map((name) => make("th", { scope: "col" }, name)))),
       make("tbody", {}, brokenFirst.map(row))));
 }
 

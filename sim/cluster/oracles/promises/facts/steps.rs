@@ -280,6 +280,9 @@ impl Facts {
         if lease.is_issuer && !process.lease.is_issuer {
             process.promoted_at = Some(self.now);
         }
+        if is_ready && !process.is_ready {
+            process.ready_since = self.now;
+        }
         process.has_caught_up = has_caught_up;
         process.is_ready = is_ready;
         process.lease = lease;

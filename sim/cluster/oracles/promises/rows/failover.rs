@@ -2,18 +2,21 @@
 
 use std::time::Duration;
 
+use firedrill_core::time::Instant;
+
 use crate::oracles::promises::episode::Change;
 use crate::oracles::promises::facts::Facts;
 use crate::oracles::promises::host_set::HostSet;
 use crate::oracles::promises::row::{Check, Due, Issuing, Needs, Promise, Timed};
-use crate::oracles::promises::rows::issuance::{BOUNDS, can_elect, failover, split_and_heal};
-use crate::oracles::promises::settings::{Settings, millis, seconds};
+use crate::oracles::promises::rows::issuance::{BOUNDS, can_elect, split_and_heal};
+use crate::oracles::promises::settings::{Settings, before, millis, seconds};
 use crate::oracles::promises::situation::{Situation, ms, offset};
 use crate::planning::planned::one;
 use crate::scenario::catalog::on;
 use crate::scenario::model::{Action, HostIx};
 
-const FAILOVER: &str = "`silence_z` + `check_z` + `pull_z` + `probe_timeout_ms` + W + 4 L + F";
+const FAILOVER: &str =
+    "`silence_z` + `check_z` + `probe_timeout_ms` + W + 4 L + F after the last row has arrived";
 
 pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
@@ -24,7 +27,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         situation: lose_issuer,
         check: Check::Within(Timed {
             formula: FAILOVER,
-            span: failover,
+            span: election,
             due: |facts, host| dead_issuer_replaced(facts, host, false),
         }),
     },
@@ -36,7 +39,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         situation: lose_issuer,
         check: Check::Within(Timed {
             formula: FAILOVER,
-            span: failover,
+            span: election,
             due: |facts, host| dead_issuer_replaced(facts, host, true),
         }),
     },
@@ -46,7 +49,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         source: "docs/cluster/issuance.md, What partitions do",
         needs: Needs::issuance(2..=5, Issuing::Any),
         situation: |situation| strike(situation, on("isolate", one(situation.issuer()))),
-        check: Check::Within(Timed { formula: FAILOVER, span: failover, due: cut_off_issuer_replaced }),
+        check: Check::Within(Timed { formula: FAILOVER, span: election, due: cut_off_issuer_replaced }),
     },
     Promise {
         name: "unfit_issuer_replaced",
@@ -54,7 +57,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         source: "docs/cluster/issuance.md, Fitness",
         needs: Needs::issuance(2..=4, Issuing::Any),
         situation: disable_issuer,
-        check: Check::Within(Timed { formula: FAILOVER, span: failover, due: unfit_issuer_replaced }),
+        check: Check::Within(Timed { formula: FAILOVER, span: election, due: unfit_issuer_replaced }),
     },
     Promise {
         name: "wrong_clock_replaced",
@@ -62,7 +65,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         source: "docs/cluster/issuance.md, Clocks that may seal",
         needs: Needs::issuance(3..=5, Issuing::Any),
         situation: step_issuer_clock,
-        check: Check::Within(Timed { formula: FAILOVER, span: failover, due: wrong_clock_replaced }),
+        check: Check::Within(Timed { formula: FAILOVER, span: election, due: wrong_clock_replaced }),
     },
     Promise {
         name: "issuer_hands_over",
@@ -112,12 +115,24 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         needs: Needs::issuance(2..=5, Issuing::Unfenced),
         situation: split_and_heal,
         check: Check::Within(Timed {
-            formula: "4 (p + L) + `check_z` + 2 `pull_z`",
-            span: |settings| settings.rounds(4) + settings.check() + settings.pull() * 2,
+            formula: "4 (p + L) + `probe_timeout_ms` + W + `pull_z` + 2 L",
+            // An election that began before the nodes met again can still promote a node, whose first row the others have to pull.
+            span: |settings| {
+                settings.rounds(4)
+                    + settings.probe()
+                    + settings.window()
+                    + settings.pull()
+                    + settings.delay * 2
+            },
             due: one_issuer_after_heal,
         }),
     },
 ];
+
+/// From the arrival of the last row until the first one of the successor, without fencing.
+fn election(settings: &Settings) -> Duration {
+    settings.silence() + settings.check() + settings.probe() + settings.window() + settings.delay * 4
+}
 
 /// One of `candidates` has to seal, after the only fault of the episode has struck the holder.
 fn replacement(facts: &Facts, holder: HostIx, candidates: HostSet) -> Option<Due> {
@@ -125,43 +140,77 @@ fn replacement(facts: &Facts, holder: HostIx, candidates: HostSet) -> Option<Due
     if !can_elect(facts, candidates) || !facts.is_eligible(holder) {
         return None;
     }
+    let settings = &facts.settings;
+    let since = facts.issuance.began_at;
+
+    // Silence counts from the last row, which a candidate may get from another one, up to a pull after the fault.
+    let last_row_at = candidates.iter().map(|node| facts.process(node).tip_rose_at).max()?;
+    let replication = last_row_at.since(since).min(settings.pull() + settings.delay * 3);
 
     // A node in its boot grace cannot be elected.
-    let grace_left = facts.settings.grace().saturating_sub(before.uptime);
-    let since = facts.issuance.began_at;
-    Some(
-        Due::new(since, facts.has_sealed(candidates, since))
-            .plus(grace_left.saturating_sub(facts.settings.silence()) + fencing_delay(facts)),
-    )
-}
+    let grace_left = settings.grace().saturating_sub(before.uptime);
+    let waiting = replication.max(grace_left.saturating_sub(settings.silence()));
 
-/// What fencing adds to a failover.
-fn fencing_delay(facts: &Facts) -> Duration {
-    let settings = &facts.settings;
+    // A holder that is up answers as fit until `silence_z` after its last row, and no round of probes is cut short by the next.
+    let last_round = if is_out_of_reach(facts) {
+        Duration::ZERO
+    } else {
+        settings.probe().saturating_sub(settings.check())
+    };
+
+    let unfenced = Due::new(since, facts.has_sealed(candidates, since)).plus(waiting + last_round);
     if !settings.is_fenced() {
-        return Duration::ZERO;
+        return Some(unfenced);
     }
-
-    let is_out_of_reach =
-        matches!(*facts.issuance.changes, [Change::Kill(_) | Change::Pause(_) | Change::Cut]);
-    // A replica's newest row can be a pull old, so its silence may end before the promises do.
-    let promises_end = settings.fence() + settings.pull() + settings.window();
-    let may_ask_early = promises_end > settings.silence() + settings.probe();
-
-    match (is_out_of_reach, may_ask_early) {
-        (true, false) => settings.probe(),
-        (true, true) => settings.probe() + settings.fence() * 2,
-        (false, _) => settings.fence() * 3,
-    }
+    let elected_at = since.after(election(settings) + unfenced.extra);
+    Some(unfenced.plus(fenced_row_at(facts, candidates, elected_at, grace_left).since(elected_at)))
 }
 
-/// Plans the fault, and leaves time for what fencing may add.
+fn is_out_of_reach(facts: &Facts) -> bool {
+    matches!(*facts.issuance.changes, [Change::Kill(_) | Change::Pause(_) | Change::Cut])
+}
+
+/// When the successor has sealed with fencing, if it would have by `elected_at` without.
+fn fenced_row_at(facts: &Facts, candidates: HostSet, elected_at: Instant, grace_left: Duration) -> Instant {
+    let settings = &facts.settings;
+    let since = facts.issuance.began_at;
+
+    // The successor asks for its grant, perhaps again for a later epoch, and then probes once more.
+    let promotion = settings.delay * 4 + settings.probe();
+
+    // A holder renews its promises until it knows that it cannot seal, which a stalled write shows only after `check_z`.
+    let has_bad_disk = matches!(*facts.issuance.changes, [Change::DiskFails(_)]);
+    let noticing = if has_bad_disk { settings.window() + settings.check() } else { Duration::ZERO };
+    let promises_end = since.after(noticing + settings.delay + settings.fence());
+
+    // The earliest request comes from the candidate with the oldest row, or as soon as the holder admits that it is unfit.
+    let oldest_row_at = candidates.iter().map(|node| facts.process(node).tip_rose_at).min().unwrap_or(since);
+    let silent_at = oldest_row_at.after(settings.silence());
+    let asks_from = if is_out_of_reach(facts) {
+        silent_at.after(settings.probe())
+    } else {
+        silent_at.max(before(since, settings.window() + settings.lag()).after(settings.silence()))
+    };
+
+    // A refused node waits up to 2 `fence_z`. So does one that leaves its boot grace after the next in line has asked.
+    let is_contested = since.after(grace_left) > silent_at;
+    let refused_until =
+        if is_contested { promises_end.max(elected_at.after(settings.fence())) } else { promises_end };
+    if !is_contested && asks_from > promises_end.after(settings.lag()) {
+        return elected_at.after(promotion);
+    }
+
+    let retried_at = refused_until.after(settings.fence() * 2 + settings.window() + settings.delay * 2);
+    elected_at.max(retried_at).after(promotion)
+}
+
+/// Plans the fault, and leaves time for the last row to arrive, and for what fencing may add.
 fn strike(situation: &mut Situation, fault: Action) {
     let at_ms = situation.when_calm(fault);
 
-    if situation.settings.is_fenced() {
-        situation.wait_until(at_ms + ms(situation.settings.fence() * 3));
-    }
+    let settings = &situation.settings;
+    let fencing = (settings.fence() * 3).saturating_sub(settings.silence()) + settings.probe();
+    situation.wait_until(at_ms + ms(settings.pull().max(fencing) + settings.probe() + settings.window()));
 }
 
 fn lose_issuer(situation: &mut Situation) {
@@ -207,7 +256,7 @@ fn step_issuer_clock(situation: &mut Situation) {
     let silence_ms = ms(situation.settings.silence());
     let by_ms = situation.draw.pick(&[3 * silence_ms, 3 * silence_ms + 400_000]);
     let by = offset(by_ms, situation.draw.one_in(2));
-    situation.when_calm(on("clock_step", one(situation.issuer())).with("by", by));
+    strike(situation, on("clock_step", one(situation.issuer())).with("by", by));
 }
 
 fn is_far(facts: &Facts, by_us: i64) -> bool {

@@ -13,7 +13,7 @@ use crate::oracles::promises::settings::{Settings, millis, seconds};
 use crate::oracles::promises::situation::{Situation, ms, offset};
 use crate::planning::planned::one;
 use crate::scenario::catalog::{action, between, on};
-use crate::scenario::model::{HostIx, Target, Value};
+use crate::scenario::model::{Action, Host, HostIx, Target, Value};
 
 const BOUNDS: &str = "docs/cluster/gossip.md, Bounds after a heal";
 const CONNECTIONS: Needs = Needs::gossip(2..=3).on(Simulates::Connections);
@@ -119,6 +119,18 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
             formula: "10 s + 3 (p + L)",
             span: |settings| seconds(10) + settings.rounds(3),
             due: moved_seeds_found,
+        }),
+    },
+    Promise {
+        name: "only_seed_found",
+        claim: "Running nodes find their only seed by its name when it returns at a new address, although it has no seed itself.",
+        source: BOUNDS,
+        needs: Needs::gossip(2..=3).on(Simulates::WholeNode),
+        situation: move_the_only_seed,
+        check: Check::Within(Timed {
+            formula: "10 s + 3 (p + L)",
+            span: |settings| seconds(10) + settings.rounds(3),
+            due: only_seed_found,
         }),
     },
     Promise {
@@ -230,7 +242,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         name: "idle_stranger_closed",
         claim: "A connection that delivers no frame within max(4 S, 10 s) is closed.",
         source: "docs/cluster/gossip.md, Idle limit",
-        needs: Needs::gossip(1..=2).on(Simulates::Connections),
+        needs: Needs::gossip(1..=3).on(Simulates::Connections),
         situation: |situation| flood(situation, 3),
         check: Check::Invariant {
             rule: "idle_closed",
@@ -243,7 +255,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         name: "stranger_makes_room",
         claim: "At 128 inbound connections, a new one replaces the oldest stranger.",
         source: "docs/cluster/gossip.md, Oldest stranger makes room",
-        needs: Needs::gossip(1..=2).on(Simulates::Connections),
+        needs: Needs::gossip(1..=3).on(Simulates::Connections),
         situation: |situation| flood(situation, 140),
         check: Check::Invariant {
             rule: "strangers_make_room",
@@ -262,7 +274,7 @@ fn views_agree(facts: &Facts, host: HostIx) -> Option<Due> {
 }
 
 fn views_form(facts: &Facts, host: HostIx) -> Option<Due> {
-    if !facts.gossip.is_first_start() {
+    if !facts.gossip.is_first_start() || !facts.are_seeds(facts.starters) {
         return None;
     }
     views_agree(facts, host)
@@ -356,7 +368,7 @@ fn sole_boot(facts: &Facts) -> Option<Change> {
         [boot] => Some(boot),
         [
             Change::Kill(ended) | Change::Stop(ended),
-            boot @ (Change::Start(host) | Change::Reboot(host, _)),
+            boot @ (Change::Start(host) | Change::Reboot(host, _) | Change::Move(host)),
         ] if ended == host => Some(boot),
         _ => None,
     }
@@ -382,15 +394,18 @@ fn earlier_clock_rejoins(facts: &Facts, host: HostIx) -> Option<Due> {
     views_agree(facts, host)
 }
 
+fn restart_elsewhere(host: HostIx) -> Action {
+    let number = u8::try_from(100 + host.0).expect("the cluster is small");
+    on("restart", one(host)).with("addr", Value::Address(SocketAddr::from(([192, 168, 0, number], 7946))))
+}
+
 fn move_all(situation: &mut Situation) {
-    situation.has_seed_names = true;
+    situation.require_seed_names();
     let mut at_ms = situation.when_calm(on("kill", Target::ALL));
 
     for host in 0..situation.hosts.len() {
         at_ms += situation.draw.between(1, 2_000);
-        let address =
-            SocketAddr::from(([192, 168, 0, u8::try_from(100 + host).expect("the cluster is small")], 7946));
-        situation.at(at_ms, on("restart", one(HostIx(host))).with("addr", Value::Address(address)));
+        situation.at(at_ms, restart_elsewhere(HostIx(host)));
     }
 }
 
@@ -405,6 +420,35 @@ fn moved_seeds_found(facts: &Facts, host: HostIx) -> Option<Due> {
         || !have_moved
         || !facts.are_seeds(facts.running)
     {
+        return None;
+    }
+    views_agree(facts, host)
+}
+
+/// A node that starts looks up its seeds anyway. Only one that keeps running depends on the later lookups.
+fn move_the_only_seed(situation: &mut Situation) {
+    let seed = HostIx(0);
+    let address = situation.hosts[seed.0].listens_at();
+    let seeds_of = |host: &Host| if host.listens_at() == address { Vec::new() } else { vec![address] };
+
+    situation.require_seed_names();
+    let is_only_seed = situation.hosts.iter().all(|host| host.config.seed_peers == seeds_of(host));
+    situation.require(is_only_seed, "nodes.seeds = \"first\"");
+    for host in &mut situation.hosts {
+        host.config.seed_peers = seeds_of(host);
+    }
+
+    // Any lookup may be the last that works, so the seed moves after one, two or three of them.
+    let verb = situation.draw.pick(&["kill", "stop"]);
+    let at_ms = situation.when_calm(on(verb, one(seed))) + situation.draw.between(300, 25_000);
+    situation.at(at_ms, restart_elsewhere(seed));
+}
+
+fn only_seed_found(facts: &Facts, host: HostIx) -> Option<Due> {
+    let Change::Move(moved) = sole_boot(facts)? else { return None };
+
+    let is_only_seed = facts.seeds.len() == 1 && facts.seeds.contains(moved);
+    if !is_only_seed || !facts.has_seed_names || facts.has_failed_lookups || !facts.has_right_clocks {
         return None;
     }
     views_agree(facts, host)
@@ -455,7 +499,7 @@ fn half_open_bound(settings: &Settings) -> Duration {
 /// Views need not break at all, so there is no time to measure.
 fn half_open_recovers(facts: &Facts, host: HostIx) -> Option<Due> {
     let (_, changes) = facts.gossip.since_healthy()?;
-    if !changes.iter().all(|change| *change == Change::HalfOpen) {
+    if !changes.iter().all(|change| *change == Change::HalfOpen) || !facts.are_seeds(facts.starters) {
         return None;
     }
 
@@ -491,10 +535,14 @@ fn kill_for(situation: &mut Situation, suspicions: u32) {
 }
 
 fn twins(situation: &mut Situation) {
-    let twin = situation.hold_back_last();
+    let twin = situation.newcomer();
     let id = situation.hosts[0].id.clone();
     situation.hosts[twin.0].config.node_id = Some(id.clone());
     situation.hosts[twin.0].id = id;
+
+    // The daemon does not start on the rows of a running node, so a twin can only gossip.
+    situation.hosts[twin.0].issuance = None;
+    situation.hosts[twin.0].netting = None;
 
     let at_ms = situation.when_calm(on("add_node", one(twin)));
     let end_ms = at_ms + ms(situation.settings.suspicion * 3);

@@ -10,7 +10,8 @@ use crate::oracles::promises::episode::Change;
 use crate::oracles::promises::facts::Facts;
 use crate::oracles::promises::ledger::{CRASH, Client};
 use crate::oracles::promises::row::{Check, Due, Needs, Paying, Promise, Simulates, Timed};
-use crate::oracles::promises::settings::{Settings, millis, seconds};
+use crate::oracles::promises::rows::takeover::{admitted, is_listed_at};
+use crate::oracles::promises::settings::{Settings, before, millis, seconds};
 use crate::oracles::promises::situation::{Situation, deposit, ms, store};
 use crate::planning::planned::{call, one};
 use crate::scenario::catalog::{action, on};
@@ -131,19 +132,23 @@ fn credit_check(settings: &Settings) -> Duration {
     settings.grace() + settings.window() + seconds(3) + settings.trip() * 4
 }
 
-/// The health and the store of a node that has run without a pause.
-pub(super) fn node(facts: &Facts, host: HostIx) -> Option<(&Health, &Client)> {
+/// Whether a node has run without a pause.
+pub(super) fn is_undisturbed(facts: &Facts, host: HostIx) -> bool {
     let process = facts.process(host);
-    let health = process.health.as_ref()?;
-    let is_undisturbed = facts.active().contains(host) && process.awake_since == process.booted_at;
-    is_undisturbed.then(|| (health, &facts.ledger.clients[host.0]))
+    facts.active().contains(host) && process.awake_since == process.booted_at
 }
 
-/// Whether the store has had no fault but wrong URLs, and the nodes have a fixed list.
+/// The health and the store of such a node.
+pub(super) fn node(facts: &Facts, host: HostIx) -> Option<(&Health, &Client)> {
+    let health = facts.process(host).health.as_ref()?;
+    is_undisturbed(facts, host).then(|| (health, &facts.ledger.clients[host.0]))
+}
+
+/// Whether the store has had no fault but wrong URLs.
 pub(super) fn is_store_healthy(facts: &Facts) -> bool {
     let ledger = &facts.ledger;
     let is_untouched = ledger.clients.iter().all(|client| !client.was_impaired);
-    is_untouched && ledger.crashed_at.is_none() && !ledger.has_any_takeover()
+    is_untouched && ledger.crashed_at.is_none()
 }
 
 fn restart_some(situation: &mut Situation) {
@@ -158,7 +163,15 @@ fn serves_after_start(facts: &Facts, host: HostIx) -> Option<Due> {
     let (health, _) = node(facts, host)?;
     let is_sound =
         facts.is_uniform && facts.has_right_rates && is_store_healthy(facts) && facts.ledger.is_trusted();
-    is_sound.then(|| Due::new(facts.process(host).booted_at, health.can_commit))
+    if !is_sound {
+        return None;
+    }
+    admitted(
+        facts,
+        host,
+        Due::new(facts.process(host).booted_at, health.can_commit),
+        facts.settings.verification(),
+    )
 }
 
 /// Returns when it begins.
@@ -193,16 +206,28 @@ fn failed_payment_tested(facts: &Facts, host: HostIx) -> Option<Due> {
         client.payment.filter(|payment| payment.has_failed && client.spec.state == StoreState::Full)?;
 
     // Take-over refuses the payments of a former owner, which says nothing about the store.
-    let is_of_store = facts.ledger.is_trusted() && !facts.ledger.has_any_takeover();
+    let ledger = &facts.ledger;
+    let has_same_list = ledger
+        .clients
+        .iter()
+        .all(|peer| peer.joined_at.max(Some(peer.unlisted_at)) < Some(before(client.changed_at, seconds(1))));
+    let is_of_store = ledger.is_trusted() && (has_same_list || !ledger.has_any_takeover());
     Some(Due::new(payment.answered_at?, !health.can_commit)).filter(|_| is_of_store)
 }
 
 fn outage_keeps_readiness(facts: &Facts, host: HostIx) -> Option<Due> {
     let (health, client) = node(facts, host)?;
-    let is_sound =
-        facts.ledger.is_trusted() && !facts.ledger.has_any_takeover() && facts.settings.issuance.is_none();
-    (is_sound && client.cannot_write() && client.was_ready)
-        .then(|| Due::new(client.changed_at, health.is_ready))
+    let since = client.changed_at;
+    if !facts.ledger.is_trusted() || !client.cannot_write() || !client.was_ready {
+        return None;
+    }
+
+    // Issuance and take-over have reasons of their own to make a node unready. One that cannot write does not learn of its removal.
+    let stands_by = facts.settings.issuance.is_none()
+        || (facts.is_settled_at(since) && facts.has_stood_by_at(host, since));
+    let believes_listed =
+        !facts.ledger.has_any_takeover() || (client.changes == 1 && is_listed_at(facts, host, since));
+    (stands_by && believes_listed).then(|| Due::new(since, health.is_ready))
 }
 
 fn repair(situation: &mut Situation) {
@@ -224,7 +249,7 @@ fn serves_after_repair(facts: &Facts, host: HostIx) -> Option<Due> {
     let (health, client) = node(facts, host)?;
     let ledger = &facts.ledger;
     let was_out = client.was_impaired || ledger.crashed_at.is_some();
-    if !was_out || !facts.is_uniform || !ledger.is_trusted() || ledger.has_any_takeover() {
+    if !was_out || !facts.is_uniform || !ledger.is_trusted() {
         return None;
     }
 
@@ -239,7 +264,7 @@ fn serves_after_repair(facts: &Facts, host: HostIx) -> Option<Due> {
         }
     }
 
-    Some(Due::new(since, health.can_commit))
+    admitted(facts, host, Due::new(since, health.can_commit), recovery(&facts.settings))
 }
 
 fn freeze(situation: &mut Situation) {
@@ -253,17 +278,13 @@ fn freeze(situation: &mut Situation) {
 fn frozen_account_reported(facts: &Facts, host: HostIx) -> Option<Due> {
     let (health, client) = node(facts, host)?;
     let ledger = &facts.ledger;
-    if ledger.alterations != 1
-        || !is_store_healthy(facts)
-        || !ledger.is_trusted()
-        || facts.settings.netting.as_ref()?.credit.is_some()
-    {
+    if ledger.alterations != 1 || !is_store_healthy(facts) || !ledger.is_trusted() {
         return None;
     }
 
     // A larger ledger is scanned page by page.
     let since = ledger.frozen_since.filter(|since| client.usable_from <= *since && ledger.accounts <= 64)?;
-    Some(Due::new(since, health.can_commit && !health.is_netting_sound))
+    admitted(facts, host, Due::new(since, health.can_commit && !health.is_netting_sound), seconds(1))
 }
 
 /// Enough windows that no drill catches up with them.
@@ -271,7 +292,7 @@ const HISTORY: u64 = 100_000;
 
 fn lose_credited_rows(situation: &mut Situation) {
     situation.is_scripted = true;
-    situation.hosts[0].issued = HISTORY;
+    situation.hosts[0].issued = situation.hosts[0].issued.max(HISTORY);
 
     // The first report can come before the node has loaded its rows.
     let at_ms = situation.calm_ms() + 30_000;
@@ -310,12 +331,11 @@ fn credits_ahead_reported(facts: &Facts, host: HostIx) -> Option<Due> {
 
 fn exhaust_the_currency(situation: &mut Situation) {
     situation.is_scripted = true;
-    let host = &mut situation.hosts[0];
-    host.issued = 20_000_000;
+    situation.hosts[0].issued = situation.hosts[0].issued.max(20_000_000);
 
-    if let Some(credit) = host.netting.as_mut().and_then(|netting| netting.credit.as_mut()) {
-        credit.places = 12;
-    }
+    let places = situation.netting().credit.as_ref().map(|credit| credit.places);
+    situation.require(places == Some(12), "places = 12 in [config.netting.credit]");
+    situation.configure(|netting| netting.credit.iter_mut().for_each(|credit| credit.places = 12));
     situation.watch_from(1_000);
 }
 

@@ -100,8 +100,10 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         needs: Needs::issuance(2..=3, Issuing::Unfenced),
         situation: reboot_last_node,
         check: Check::Within(Timed {
-            formula: "5 `silence_z` + `boot_grace_z` + `check_z` + W",
-            span: |settings| settings.silence() * 5 + settings.grace() + settings.check() + settings.window(),
+            formula: "max(5 `silence_z`, `boot_grace_z`) + `check_z` + W",
+            span: |settings| {
+                (settings.silence() * 5).max(settings.grace()) + settings.check() + settings.window()
+            },
             due: clock_trusted_after_wait,
         }),
     },
@@ -143,7 +145,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         name: "clock_ahead_seals_nothing",
         claim: "A node whose clock is more than `silence_z` ahead of the present does not seal.",
         source: "docs/cluster/issuance.md, Clocks that may seal",
-        needs: Needs::issuance(1..=2, Issuing::Unfenced),
+        needs: Needs::issuance(1..=3, Issuing::Any),
         situation: step_clock_ahead,
         check: Check::Invariant {
             rule: "seals_by_sane_clock",
@@ -156,7 +158,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         name: "outvoted_node_waits",
         claim: "A node whose shared settings differ from those of most others reports that, and does not begin to seal.",
         source: "docs/cluster/issuance.md, Settings that differ",
-        needs: Needs::issuance(3..=4, Issuing::Unfenced),
+        needs: Needs::issuance(3..=4, Issuing::Any),
         situation: differ_in_rate,
         check: Check::Invariant {
             rule: "outvoted_seals_nothing",
@@ -172,8 +174,8 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         needs: Needs::issuance(3..=4, Issuing::Unfenced),
         situation: leave_the_outvoted_alone,
         check: Check::Within(Timed {
-            formula: "`silence_z` + `check_z` + `pull_z` + `probe_timeout_ms` + W + 4 L",
-            span: failover,
+            formula: "2 `probe_timeout_ms` + W + 4 L after the last goodbye",
+            span: |settings| settings.probe() * 2 + settings.window() + settings.delay * 4,
             due: goodbyes_end_the_vote,
         }),
     },
@@ -190,7 +192,8 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     },
 ];
 
-pub(super) fn failover(settings: &Settings) -> Duration {
+/// The longest failover without fencing.
+fn failover(settings: &Settings) -> Duration {
     settings.silence()
         + settings.check()
         + settings.pull()
@@ -257,10 +260,6 @@ fn lone_issuer_starts(facts: &Facts, host: HostIx) -> Option<Due> {
 
 fn start_without_an_elector(situation: &mut Situation) {
     let absent = situation.hold_back_last();
-    let issuer = situation.hosts[0].id.clone();
-    for config in situation.hosts.iter_mut().flat_map(|host| host.issuances_mut()) {
-        config.issuer = issuer.clone();
-    }
 
     let settings = &situation.settings;
     let late_ms = ms(settings.grace()
@@ -275,6 +274,7 @@ fn first_row(facts: &Facts, host: HostIx, are_all_up: bool) -> Option<Due> {
     let is_new =
         facts.issuance.is_first_start() && facts.issued == 0 && facts.is_plain() && facts.has_right_clocks;
     if !is_new
+        || !facts.are_seeds(facts.starters)
         || facts.running.len() < 2
         || !facts.running.contains(host)
         || !facts.is_configured_issuer(host)
@@ -465,7 +465,10 @@ fn goodbyes_end_the_vote(facts: &Facts, host: HostIx) -> Option<Due> {
     let can_fail_over = settings.issuance.as_ref()?.failover && !settings.is_fenced();
     let only_stops =
         facts.issuance.changes.iter().all(|change| matches!(change, Change::Join(_) | Change::Stop(_)));
-    let is_sound = facts.has_plain_network && facts.has_right_clocks && facts.has_all_rows;
+    let is_sound = facts.has_plain_network
+        && facts.has_right_clocks
+        && facts.has_all_rows
+        && facts.are_seeds(facts.starters);
     if !can_fail_over || !only_stops || !is_sound || facts.process(host).lease.holder.is_none() {
         return None;
     }
@@ -478,14 +481,13 @@ fn goodbyes_end_the_vote(facts: &Facts, host: HostIx) -> Option<Due> {
         return None;
     }
 
-    let since = facts.issuance.changed_at;
+    let since = facts.all().iter().filter_map(|node| facts.process(node).goodbye_at).max()?;
     Some(Due::new(since, facts.process(host).sealed_at >= Some(since)))
 }
 
 /// A new node pulls the rows of many years over a slow link, and all others die before it has them.
 fn lose_the_issuer_during_a_pull(situation: &mut Situation) {
     let newcomer = situation.hold_back_last();
-    situation.name_issuer(HostIx(0));
     let others = situation.others(newcomer);
     for host in &others {
         situation.hosts[host.0].issued = 250_000_000;

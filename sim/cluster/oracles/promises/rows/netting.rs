@@ -6,11 +6,14 @@ use firedrill_core::time::Instant;
 
 use crate::oracles::promises::facts::Facts;
 use crate::oracles::promises::ledger::{PATIENCE, Session};
-use crate::oracles::promises::row::{Check, Due, Evidence, Needs, Paying, Promise, Simulates, Timed};
+use crate::oracles::promises::row::{
+    Check, Due, Evidence, Issuing, Needs, Paying, Promise, Simulates, Timed,
+};
 use crate::oracles::promises::settings::{Settings, millis, seconds};
 use crate::oracles::promises::situation::{Situation, deposit, ms, store};
 use crate::planning::planned::{call, one};
 use crate::scenario::catalog::{action, on};
+use crate::scenario::engines::TAKEOVER_AFTER;
 use crate::scenario::model::{Action, HostIx, Target, Transfers, Value, Work};
 
 const ANY: Needs = Needs::netting(1..=3, Paying::Any);
@@ -49,6 +52,18 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         }),
     },
     Promise {
+        name: "previous_session_settled",
+        claim: "A node that opens a session settles the one that it has closed by that, without waiting for a sweep.",
+        source: CLOSING,
+        needs: ANY,
+        situation: pay_after_a_crash,
+        check: Check::Within(Timed {
+            formula: "4 R",
+            span: |settings| settings.trip() * 4,
+            due: previous_session_settled,
+        }),
+    },
+    Promise {
         name: "orphan_swept",
         claim: "A sweep settles the session of a writer that was killed.",
         source: ORPHANS,
@@ -64,7 +79,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         name: "full_sweep_continues",
         claim: "A sweep that reaches its limit is followed by the next at once.",
         source: ORPHANS,
-        needs: Needs::netting(1..=1, Paying::Sweeps),
+        needs: Needs::netting(1..=3, Paying::Sweeps),
         situation: leave_many_orphans,
         check: Check::Within(Timed {
             formula: "`settle_older_than_ms` + `every_ms` + V, and 5 R for each orphan",
@@ -84,7 +99,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         name: "issued_is_credited",
         claim: "Each node reports the issued supply to the store at a fixed interval.",
         source: "docs/cluster/netting.md, What is issued",
-        needs: Needs::netting(1..=2, Paying::Credits),
+        needs: Needs { issuance: Issuing::Any, ..Needs::netting(1..=3, Paying::Credits) },
         situation: issue_for_a_while,
         check: Check::Every(Timed {
             formula: "30 s + R",
@@ -131,7 +146,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         name: "full_session_ends",
         claim: "A session ends at 4,096 movements, and the rest of a batch goes to the next.",
         source: CLOSING,
-        needs: Needs::netting(1..=1, Paying::Any),
+        needs: ANY,
         situation: fill_a_session,
         check: Check::Within(Timed {
             formula: "4 R",
@@ -256,6 +271,44 @@ fn settlement_retried(facts: &Facts, host: HostIx) -> Option<Due> {
     Some(Due::new(since, session.is_settled).plus(usable_from.since(since) + settling))
 }
 
+fn pay_after_a_crash(situation: &mut Situation) {
+    let pay_in_each_scope = |situation: &mut Situation, at_ms| {
+        for scope in ["s0", "s1", "s2", "s3"] {
+            situation.at(at_ms, deposit("record").with("scope", scope));
+        }
+    };
+
+    // The old sessions must not be swept first.
+    situation.tune(|netting| {
+        netting.sweep.settle_older_than_ms = netting.sweep.settle_older_than_ms.map(|age_ms| age_ms + 10_000);
+    });
+    let paid_ms = situation.calm_ms();
+    pay_in_each_scope(situation, paid_ms);
+
+    let killed_ms = paid_ms + situation.draw.between(100, 900);
+    if situation.has_takeover && situation.hosts.len() > 1 && situation.draw.one_in(2) {
+        situation.at(killed_ms, on("kill", one(HostIx(0))));
+        pay_in_each_scope(situation, killed_ms + ms(TAKEOVER_AFTER) + 3_000);
+    } else {
+        situation.at(killed_ms, on("restart", Target::ALL));
+        pay_in_each_scope(situation, killed_ms + ms(situation.settings.verification()));
+    }
+}
+
+fn previous_session_settled(facts: &Facts, host: HostIx) -> Option<Due> {
+    let inherited = facts.ledger.sessions.values().filter_map(|session| {
+        let (heir, closed_at) = session.heir?;
+        (heir == host).then_some((closed_at, session.is_settled))
+    });
+    let (closed_at, is_settled) = inherited.min()?;
+
+    // The node may have tried to settle that session before, and be waiting to retry.
+    let pause = if facts.ledger.clients[host.0].was_impaired { seconds(1) } else { Duration::ZERO };
+    let settling = facts.ledger.settling_beyond(closed_at, &facts.settings);
+    (is_intact(facts) && usable_from(facts, host)?.after(pause) <= closed_at)
+        .then(|| Due::new(closed_at, is_settled).plus(settling))
+}
+
 fn orphan_age(settings: &Settings) -> Duration {
     millis(settings.netting.as_ref().and_then(|netting| netting.sweep.settle_older_than_ms).unwrap_or(0))
 }
@@ -304,16 +357,21 @@ fn orphan_swept(facts: &Facts, host: HostIx) -> Option<Due> {
 }
 
 fn leave_many_orphans(situation: &mut Situation) {
-    for netting in situation.hosts.iter_mut().filter_map(|host| host.netting.as_mut()) {
-        netting.sweep.limit = netting.sweep.limit.min(2);
-    }
+    situation.tune(|netting| netting.sweep.limit = netting.sweep.limit.min(2));
+    let limit = u64::from(situation.netting().sweep.limit);
+    situation.require(limit <= 200, "a sweep.limit of at most 200");
 
     situation.is_scripted = true;
     let paid_ms = situation.calm_ms();
-    for scope in 0..situation.draw.between(8, 16) {
+    for scope in 0..2 * limit.min(200) + situation.draw.between(4, 12) {
         situation.at(paid_ms, deposit("record").with("scope", format!("s{scope}").as_str()));
     }
-    situation.at(paid_ms + 100, on("restart", Target::ALL));
+
+    // The sweeps of several nodes would add up.
+    let sweeper = situation.host();
+    situation.at(paid_ms + 100, on("kill", Target::ALL));
+    situation.at(paid_ms + 101, on("restart", one(sweeper)));
+    situation.wait_until(paid_ms + ms(situation.settings.trip()) * 5 * (2 * limit + 12));
 }
 
 fn full_sweep_continues(facts: &Facts, host: HostIx) -> Option<Due> {
@@ -324,7 +382,8 @@ fn full_sweep_continues(facts: &Facts, host: HostIx) -> Option<Due> {
 
     // A sweep that finds only young sessions has settled nothing, and waits for its interval.
     let are_all_orphans = ledger.opened_at < booted_at && !ledger.sessions.is_empty();
-    let is_alone = facts.hosts.len() == 1 && !ledger.clients[host.0].was_impaired;
+    let was_down = |peer: HostIx| facts.process(peer).down_at.is_some_and(|down_at| down_at <= booted_at);
+    let is_alone = facts.all().without(host).iter().all(was_down) && !ledger.clients[host.0].was_impaired;
     let is_awake = facts.process(host).awake_since == booted_at;
     if !are_all_orphans || !is_alone || !is_awake || !is_intact(facts) || ledger.has_clock_step {
         return None;
@@ -356,7 +415,7 @@ fn silent_store_answered(facts: &Facts, host: HostIx) -> Option<Due> {
 
 fn issue_for_a_while(situation: &mut Situation) {
     // With a history, there is something to credit at the start.
-    situation.hosts.iter_mut().for_each(|host| host.issued = 1_000);
+    situation.hosts.iter_mut().for_each(|host| host.issued = host.issued.max(1_000));
     situation.wait_until(35_000);
 }
 
@@ -420,9 +479,8 @@ fn spend_pending_money(situation: &mut Situation) {
 
 fn batch_into_a_closed_session(situation: &mut Situation) {
     // A request with one movement has no order.
-    for netting in situation.hosts.iter_mut().filter_map(|host| host.netting.as_mut()) {
-        netting.batch_max = netting.batch_max.max(2);
-    }
+    situation.require(situation.netting().batch_max > 1, "a batch_max above 1");
+    situation.configure(|netting| netting.batch_max = netting.batch_max.max(2));
 
     let batch = call("batch")
         .with("amount", Value::Count(5))
@@ -449,15 +507,19 @@ fn batch_into_a_closed_session(situation: &mut Situation) {
 
 fn fill_a_session(situation: &mut Situation) {
     // The session has to fill up before it expires.
-    for netting in situation.hosts.iter_mut().filter_map(|host| host.netting.as_mut()) {
+    situation.tune(|netting| {
         netting.batch_max = 512;
         netting.epoch_max_age_ms = netting.epoch_max_age_ms.max(3_000);
-        netting.sweep.settle_older_than_ms = None;
-    }
+        netting.sweep.settle_older_than_ms = Some(2 * netting.epoch_max_age_ms);
+    });
+    let requests = 4_096_u64.div_ceil(situation.netting().batch_max.into());
+    let filling_ms = requests * ms(situation.settings.trip());
+    situation.require(filling_ms < ms(situation.settings.epoch()), "a higher batch_max or epoch_max_age_ms");
 
     let batch = |count| call("batch").with("count", Value::Count(count));
     let rest = situation.draw.between(96, 110);
     script(situation, [deposit("transfer"), batch(4_000), batch(rest)]);
+    situation.wait_for(filling_ms);
 }
 
 fn full_session_ends(facts: &Facts, host: HostIx) -> Option<Due> {
@@ -479,7 +541,7 @@ fn withdraw(situation: &mut Situation) {
 
 fn change_the_list(situation: &mut Situation) {
     situation.is_scripted = true;
-    let newcomer = situation.hold_back_last();
+    let newcomer = situation.newcomer();
     let at_ms = situation.when_calm(on("add_node", one(newcomer)));
 
     // The new list takes up to 3 s to reach each node.
@@ -519,7 +581,8 @@ fn lose_a_settlement(situation: &mut Situation) {
     situation.at(at_ms + 1_500, action("crash_store").with("crash", Value::Truth(true)));
 
     // A later settlement must not pass for the lost one.
-    let back_ms = at_ms + 3_000 + ms(situation.settings.verification());
+    situation.accepts_losses_ms = Some(at_ms + 3_000);
+    let back_ms = at_ms + 5_000 + ms(situation.settings.verification());
     if situation.draw.one_in(2) {
         situation.at(back_ms, deposit("record"));
         situation.at(back_ms + 100, call("settle"));

@@ -7,7 +7,7 @@ use crate::oracles::promises::ledger::Session;
 use crate::oracles::promises::row::{Check, Due, Promise, Timed};
 use crate::oracles::promises::rows::netting::{ORPHANS, WHOLE, is_intact, refusal};
 use crate::oracles::promises::settings::{millis, seconds};
-use crate::oracles::promises::situation::{Situation, deposit, store};
+use crate::oracles::promises::situation::{Situation, deposit, ms, store};
 use crate::planning::planned::{call, one};
 use crate::scenario::catalog::{action, on};
 use crate::scenario::model::{HostIx, StoreState, Target};
@@ -90,16 +90,17 @@ fn stop_while_paying(situation: &mut Situation) {
 }
 
 fn stop_on_a_slow_store(situation: &mut Situation) {
-    // Each account then takes a request of its own.
-    for netting in situation.hosts.iter_mut().filter_map(|host| host.netting.as_mut()) {
-        netting.chunk_width = 1;
-    }
+    situation.tune(|netting| netting.chunk_width = 1);
+    let batch_max = u64::from(situation.netting().batch_max);
 
+    // The settlement then takes a dozen requests, one for each chunk.
+    let wallets = 12 * u64::from(situation.netting().chunk_width);
     situation.is_scripted = true;
-    let paid_ms = situation.calm_ms();
-    for wallet in 0..12 {
-        situation.at(paid_ms, deposit("record").with("payee", format!("wallet:{wallet}").as_str()));
+    let first_ms = situation.calm_ms();
+    for wallet in 0..wallets {
+        situation.at(first_ms, deposit("record").with("payee", format!("wallet:{wallet}").as_str()));
     }
+    let paid_ms = first_ms + wallets.div_ceil(batch_max) * ms(situation.settings.trip());
 
     let latency = situation.draw.millis(600, 900);
     let stop_ms = paid_ms + 200;
@@ -124,7 +125,7 @@ fn slow_shutdown_settles(facts: &Facts, host: HostIx) -> Option<Due> {
     let is_answering = client.spec.state == StoreState::Works && client.spec.latency <= seconds(1);
     let is_steady = client.changed_at.max(client.usable_from) <= stopped_at && !ledger.has_late_requests;
     let is_sound = is_intact(facts) && ledger.is_trusted() && ledger.crashed_at.is_none();
-    if !(is_undisturbed && is_answering && is_steady && is_sound) || ledger.has_any_takeover() {
+    if !(is_undisturbed && is_answering && is_steady && is_sound) {
         return None;
     }
 

@@ -11,9 +11,9 @@ use super::netting::usable_from;
 use crate::oracles::promises::episode::Change;
 use crate::oracles::promises::facts::Facts;
 use crate::oracles::promises::host_set::HostSet;
-use crate::oracles::promises::ledger::STEADY;
-use crate::oracles::promises::row::{Check, Due, Evidence, Needs, Paying, Promise, Timed};
-use crate::oracles::promises::settings::{HEARTBEAT, Settings, millis, seconds};
+use crate::oracles::promises::ledger::{Client, STEADY};
+use crate::oracles::promises::row::{Check, Due, Needs, Paying, Promise, Timed};
+use crate::oracles::promises::settings::{HEARTBEAT, Settings, before, millis, seconds};
 use crate::oracles::promises::situation::{Situation, ms, store};
 use crate::planning::planned::one;
 use crate::scenario::catalog::{action, on};
@@ -27,7 +27,7 @@ const PAIR: Needs = Needs::netting(2..=4, Paying::Takeover);
 pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "silent_node_removed",
-        claim: "The scopes of a node that is killed, paused or without its store move to the other nodes.",
+        claim: "The scopes of a node that is killed, paused or unable to write to its store move to the other nodes, if their heartbeats go on without a break.",
         source: TAKEOVER,
         needs: PAIR,
         situation: silence_a_node,
@@ -103,7 +103,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         source: UNREACHABLE,
         needs: Needs::netting(2..=4, Paying::Takeover),
         situation: split_evenly,
-        check: Check::Invariant { rule: "reference_model", evidence: Evidence::State(has_long_even_split) },
+        check: Check::Always(Timed { formula: "", span: long_enough, due: even_split_removes_nobody }),
     },
     Promise {
         name: "outage_removes_nobody",
@@ -111,7 +111,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         source: TAKEOVER,
         needs: PAIR,
         situation: store_outage,
-        check: Check::Invariant { rule: "reference_model", evidence: Evidence::State(has_long_outage) },
+        check: Check::Always(Timed { formula: "", span: removal, due: outage_removes_nobody }),
     },
 ];
 
@@ -122,6 +122,49 @@ fn removal(settings: &Settings) -> Duration {
 
 fn list_is_read(settings: &Settings) -> Duration {
     HEARTBEAT + settings.trip() * 3
+}
+
+/// Whether a node has been on the list for long enough before that moment to know it, and has not been evicted since.
+pub(super) fn is_listed_at(facts: &Facts, host: HostIx, moment: Instant) -> bool {
+    let client = &facts.ledger.clients[host.0];
+    let was_listed = facts.ledger.list.contains(host) || client.unlisted_at > moment;
+    let is_known = client.joined_at.is_none_or(|joined_at| joined_at.after(HEARTBEAT * 2) <= moment);
+
+    facts.ledger.list.is_empty()
+        || (was_listed && is_known && !client.is_evicted && client.readmitted_at <= moment)
+}
+
+/// Extends the deadline, `span` after its start, by which a node has to commit. None while take-over may keep it out of service.
+///
+/// A listed node needs no more time. Any other has to read that the listed nodes reach it, which takes a heartbeat of each and two
+/// of its own.
+pub(super) fn admitted(facts: &Facts, host: HostIx, due: Due, span: Duration) -> Option<Due> {
+    let ledger = &facts.ledger;
+    let client = &ledger.clients[host.0];
+
+    // A failover can undo a readmission.
+    if ledger.has_any_takeover()
+        && (client.is_evicted || (ledger.has_eviction && ledger.crashed_at.is_some()))
+    {
+        return None;
+    }
+    if ledger.list.is_empty() || (ledger.list.contains(host) && is_listed_at(facts, host, due.since)) {
+        return Some(due);
+    }
+
+    // The last reports of a dead node count for a while.
+    if !ledger.list.minus(facts.running).is_empty() || ledger.has_clock_step {
+        return None;
+    }
+    let deadline = due.since.after(span);
+    let mut reports_from = deadline.max(facts.settled_since()?).max(client.unlisted_at).max(ledger.shrunk_at);
+    for node in facts.running.iter().map(|node| &ledger.clients[node.0]) {
+        if !node.is_unimpaired() {
+            return None;
+        }
+        reports_from = reports_from.max(node.usable_from);
+    }
+    Some(Due { since: before(reports_from, span), ..due }.plus(HEARTBEAT * 4))
 }
 
 /// The nodes whose heartbeats have succeeded since before that moment.
@@ -301,8 +344,7 @@ fn evicted_node_removed(facts: &Facts, host: HostIx) -> Option<Due> {
     // Only a node that was ready can stay so.
     let process = facts.process(host);
     let is_reached = facts.settled_since().is_some_and(|settled| settled.after(STEADY) <= since);
-    let has_to_be_ready =
-        is_reached && client.was_ready && process.is_ready && facts.settings.issuance.is_none();
+    let has_to_be_ready = is_reached && client.was_ready && facts.has_stood_by_at(host, since);
 
     let health = process.health.as_ref().filter(|_| observers.contains(host));
     let has_right_probes =
@@ -330,14 +372,24 @@ fn split_evenly(situation: &mut Situation) {
     situation.wait_until(end_ms + ms(situation.settings.rounds(4)));
 }
 
-fn has_long_even_split(facts: &Facts) -> bool {
-    let is_minority =
-        |host: HostIx| facts.side_of(host).is_some_and(|side| 2 * side.len() <= facts.ledger.list.len());
-    let is_long = facts.now.since(facts.gossip.changed_at) > long_enough(&facts.settings);
-    is_long
-        && facts.ledger.list.len() > 1
-        && facts.running == facts.ledger.list
-        && facts.running.iter().all(is_minority)
+fn even_split_removes_nobody(facts: &Facts, host: HostIx) -> Option<Due> {
+    let (before, changes) = facts.gossip.since_healthy()?;
+    let since = facts.gossip.began_at;
+    let is_one_split =
+        changes.iter().all(|change| *change == Change::Cut) && facts.gossip.changed_at == since;
+    if !is_one_split
+        || !facts.running.contains(host)
+        || before.agreed_for < STEADY
+        || facts.ledger.list.is_empty()
+    {
+        return None;
+    }
+
+    let is_in_minority =
+        |node: HostIx| facts.side_of(node).is_some_and(|side| 2 * side.len() <= facts.running.len());
+    let is_even = facts.running.iter().all(|node| is_listed_at(facts, node, since) && is_in_minority(node));
+    (is_even && beating_since(facts, since) == facts.running)
+        .then(|| Due::new(since, facts.ledger.list.contains(host)))
 }
 
 fn store_outage(situation: &mut Situation) {
@@ -345,14 +397,35 @@ fn store_outage(situation: &mut Situation) {
     let lasts_ms = ms(removal(&situation.settings)) + situation.draw.between(100, 15_000);
 
     let at_ms = situation.calm_ms();
-    let end_ms = situation.during(at_ms, lasts_ms, store(state));
-    situation.wait_until(end_ms + 3_000);
+    situation.during(at_ms, lasts_ms, store(state));
 }
 
-fn has_long_outage(facts: &Facts) -> bool {
-    let is_out = |host: HostIx| {
-        let client = &facts.ledger.clients[host.0];
-        client.cannot_write() && facts.now.since(client.changed_at) > removal(&facts.settings)
+/// No node can change the list during the outage, so the time after it counts.
+fn outage_removes_nobody(facts: &Facts, host: HostIx) -> Option<Due> {
+    let ledger = &facts.ledger;
+    let client = &ledger.clients[host.0];
+    let began_at = client.first_fault_at?;
+    let ended_at = client.changed_at;
+
+    let had_same_outage = |peer: &Client| {
+        let is_over = peer.changes == 2 && peer.is_unimpaired() && peer.was_impaired && !peer.was_slow;
+        is_over && (peer.first_fault_at, peer.changed_at) == (Some(began_at), ended_at)
     };
-    facts.ledger.list.len() > 1 && facts.running.len() > 1 && facts.running.iter().all(is_out)
+    let is_only_fault = facts.gossip.is_first_start()
+        && facts.is_settled_at(began_at)
+        && !(ledger.has_late_requests
+            || ledger.has_eviction
+            || ledger.has_redirect
+            || ledger.crashed_at.is_some());
+    let was_listed =
+        ledger.has_plain_takeover() && facts.starters == facts.all() && client.listed_at < began_at;
+
+    let is_long = ended_at.since(began_at) > removal(&facts.settings);
+    (is_long
+        && is_only_fault
+        && was_listed
+        && facts.hosts.len() > 1
+        && !ledger.list.is_empty()
+        && ledger.clients.iter().all(had_same_outage))
+    .then(|| Due::new(ended_at, ledger.list.contains(host)))
 }

@@ -11,11 +11,15 @@ use crate::oracles::promises::episode::Change;
 use crate::oracles::promises::facts::Facts;
 use crate::oracles::promises::ledger::{CRASH, Client};
 use crate::oracles::promises::row::{Check, Due, Needs, Paying, Promise, Simulates, Timed};
-use crate::oracles::promises::rows::health::{ALONE_OR_NOT, POLL, is_store_healthy, node, recovery};
+use crate::oracles::promises::rows::health::{
+    ALONE_OR_NOT, POLL, is_store_healthy, is_undisturbed, node, recovery,
+};
+use crate::oracles::promises::rows::takeover::admitted;
 use crate::oracles::promises::settings::{Settings, before, seconds};
 use crate::oracles::promises::situation::{Situation, deposit, ms, store};
 use crate::planning::planned::one;
 use crate::scenario::catalog::{action, on};
+use crate::scenario::hosts::set_list;
 use crate::scenario::model::{HostIx, Target, Value};
 
 const VERIFICATION: &str = "docs/cluster/recovery.md, How a node verifies its store";
@@ -64,7 +68,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     },
     Promise {
         name: "start_on_copy_refused",
-        claim: "A node that starts on an outdated copy reports `ledger_behind` and is not ready, while the nodes on the original keep working.",
+        claim: "A node that starts on an outdated copy reports `ledger_behind`, or a loss if it has a state folder, and is not ready, while the nodes on the original keep working.",
         source: VERIFICATION,
         needs: WITH_PEERS,
         situation: start_on_a_copy,
@@ -72,6 +76,18 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
             formula: "3 (p + L) + 1 s + 5 s",
             span: |settings| settings.rounds(3) + dispute(settings),
             due: start_on_copy_refused,
+        }),
+    },
+    Promise {
+        name: "abandoned_store_refused",
+        claim: "A node that starts on the database that its peers have left waits for them and takes no payment, even if it lists only itself.",
+        source: "docs/cluster/netting.md, Verification",
+        needs: WITH_PEERS,
+        situation: restart_with_the_old_url,
+        check: Check::Always(Timed {
+            formula: "",
+            span: |settings| settings.verification() + seconds(1),
+            due: abandoned_store_refused,
         }),
     },
     Promise {
@@ -142,11 +158,6 @@ fn dispute(settings: &Settings) -> Duration {
     examination(settings) + settings.peer_wait() + POLL * 2
 }
 
-/// Whether the nodes have been connected since before that moment, and nothing has happened to them.
-fn is_settled_at(facts: &Facts, moment: Instant) -> bool {
-    facts.settled_since().is_some_and(|since| since <= moment)
-}
-
 /// Takes a backup that every node knows to be outdated, and returns a time after that.
 fn back_up(situation: &mut Situation) -> u64 {
     situation.is_scripted = true;
@@ -158,10 +169,6 @@ fn back_up(situation: &mut Situation) -> u64 {
 }
 
 fn replace_store(situation: &mut Situation, database: &str, lasts_ms: Option<u64>) {
-    if situation.draw.one_in(4) {
-        situation.at(1, on("state_folder", Target::ALL));
-    }
-
     let at_ms = back_up(situation);
     let targets = if situation.draw.one_in(2) { Target::ALL } else { one(situation.host()) };
     let fault = on("wrong_store", targets).with("leads_to", database);
@@ -187,7 +194,7 @@ fn replaced_at(facts: &Facts, client: &Client) -> Option<Instant> {
     if !is_store_healthy(facts)
         || ledger.has_move
         || ledger.accepted_at.is_some()
-        || !is_settled_at(facts, since)
+        || !facts.is_settled_at(since)
     {
         return None;
     }
@@ -230,8 +237,11 @@ fn serves_once_put_back(facts: &Facts, host: HostIx) -> Option<Due> {
     let is_sound = is_store_healthy(facts)
         && !ledger.has_move
         && facts.gossip.is_first_start()
-        && is_settled_at(facts, since);
-    (is_sound && ledger.clients.iter().all(is_back)).then(|| Due::new(since, health.can_commit))
+        && facts.is_settled_at(since);
+    if !is_sound || !ledger.clients.iter().all(is_back) {
+        return None;
+    }
+    admitted(facts, host, Due::new(since, health.can_commit), recovery(&facts.settings))
 }
 
 fn start_on_a_copy(situation: &mut Situation) {
@@ -252,18 +262,12 @@ fn start_on_a_copy(situation: &mut Situation) {
 }
 
 fn start_on_copy_refused(facts: &Facts, host: HostIx) -> Option<Due> {
-    let (health, client) = node(facts, host)?;
     let ledger = &facts.ledger;
+    let client = &ledger.clients[host.0];
     let booted_at = facts.process(host).booted_at;
-    if client.booted_on.is_current() || client.database != client.booted_on || client.state_folder.is_some() {
+    if !is_undisturbed(facts, host) || client.booted_on.is_current() || client.database != client.booted_on {
         return None;
     }
-
-    let (_, changes) = facts.gossip.since_healthy()?;
-    let is_sole_restart =
-        matches!(*changes, [Change::Start(_)] | [Change::Kill(_) | Change::Stop(_), Change::Start(_)])
-            && changes.last() == Some(&Change::Start(host))
-            && facts.boots() == facts.settings.hosts + 1;
 
     // A serving peer publishes its position once a second.
     let peers = facts.running.without(host);
@@ -272,19 +276,92 @@ fn start_on_copy_refused(facts: &Facts, host: HostIx) -> Option<Due> {
         let client = &ledger.clients[peer.0];
         client.redirected_at.is_none() && knows_backup_is_old(facts, client, published_by)
     };
-    let has_credits = facts.settings.netting.as_ref()?.credit.is_some();
-    if !is_sole_restart
+    // A node can credit an empty ledger before it hears its peers, and then all of them stop.
+    let may_fund_it = client.database == Database::Empty && facts.settings.netting.as_ref()?.credit.is_some();
+    if !is_sole_restart(facts, host)
+        || !facts.are_seeds(peers)
+        || facts.has_own_lists
+        || ledger.has_eviction
+        || ledger.accepted_at.is_some()
         || peers.is_empty()
         || !peers.iter().all(is_witness)
         || !is_store_healthy(facts)
-        || has_credits
+        || may_fund_it
     {
         return None;
     }
 
     let peers_work =
         peers.iter().all(|peer| facts.process(peer).health.as_ref().is_some_and(|health| health.can_commit));
-    Some(Due::new(booted_at, health.reports("ledger_behind") && !health.is_ready && peers_work))
+
+    // The deadline runs from the boot, because a state folder shows the fault in the very first report.
+    let Some(health) = &facts.process(host).health else { return Some(Due::new(booted_at, false)) };
+    let is_refused = match (client.state_folder, client.database) {
+        // The daemon would not even start on another ledger than that of its state folder.
+        (Some(_), Database::Empty) => health.reports("ledger_missing"),
+        (Some(_), _) => {
+            (health.reports("loss_not_accepted") || health.reports("ledger_behind")) && !health.is_ready
+        }
+        (None, _) => health.reports("ledger_behind") && !health.is_ready,
+    };
+    Some(Due::new(booted_at, is_refused && peers_work))
+}
+
+/// Whether nothing has happened to the nodes but one restart of this one.
+fn is_sole_restart(facts: &Facts, host: HostIx) -> bool {
+    let Some((_, changes)) = facts.gossip.since_healthy() else { return false };
+
+    matches!(*changes, [Change::Start(_)] | [Change::Kill(_) | Change::Stop(_), Change::Start(_)])
+        && changes.last() == Some(&Change::Start(host))
+        && facts.boots() == facts.settings.hosts + 1
+}
+
+/// The database that a move leaves behind is still activated, so only the wait for its peers keeps a node off it.
+fn restart_with_the_old_url(situation: &mut Situation) {
+    situation.is_scripted = true;
+    let joiner = situation.newcomer();
+    if !situation.draw.one_in(4) {
+        let host = &mut situation.hosts[joiner.0];
+        set_list(host, [host.id.clone()]);
+    }
+
+    let settling_ms = ms(situation.settings.rounds(3) + recovery(&situation.settings));
+    let joined_ms = situation.when_calm(on("add_node", one(joiner))) + settling_ms;
+    situation.at(joined_ms, deposit("transfer").with("on", Target::ALL));
+    situation.at(joined_ms + 2_500, on("move_store", Target::ALL).with("leads_to", "copy"));
+
+    let ended_ms = joined_ms + 2_500 + settling_ms;
+    let verb = situation.draw.pick(&["kill", "stop"]);
+    situation.at(ended_ms, on(verb, one(joiner)));
+
+    let started_ms = ended_ms + situation.draw.pick(&[3_000, 18_000]);
+    situation.at(started_ms, on("move_store", one(joiner)).with("leads_to", "original"));
+    situation.at(started_ms, on("restart", one(joiner)));
+    situation.watch_from(started_ms);
+
+    let corrected_ms = started_ms + ms(situation.settings.verification()) + 2_000;
+    situation.at(corrected_ms, on("kill", one(joiner)));
+    situation.at(corrected_ms + 10, on("move_store", one(joiner)).with("leads_to", "copy"));
+    situation.at(corrected_ms + 20, on("restart", one(joiner)));
+}
+
+fn abandoned_store_refused(facts: &Facts, host: HostIx) -> Option<Due> {
+    let (health, client) = node(facts, host)?;
+    let booted_at = facts.process(host).booted_at;
+    let is_on_original = client.booted_on == Database::Original && client.database == Database::Original;
+
+    let peers = facts.running.without(host);
+    let has_moved = |peer: HostIx| {
+        let client = &facts.ledger.clients[peer.0];
+        let has_settled =
+            client.redirected_at.is_some_and(|at| at.after(recovery(&facts.settings)) <= booted_at);
+        client.database == Database::Copy && has_settled
+    };
+    let has_seed = peers.iter().any(|peer| facts.seeds.contains(peer)) && !facts.has_failed_lookups;
+
+    let is_sound = is_sole_restart(facts, host) && is_store_healthy(facts) && facts.is_plain();
+    (is_on_original && is_sound && has_seed && peers.iter().all(has_moved))
+        .then(|| Due::new(booted_at, !health.can_commit))
 }
 
 fn begin_a_move(situation: &mut Situation) {
@@ -302,7 +379,7 @@ fn begin_a_move(situation: &mut Situation) {
 fn move_stops_all_nodes(facts: &Facts, host: HostIx) -> Option<Due> {
     let (health, _) = node(facts, host)?;
     let ledger = &facts.ledger;
-    if !ledger.has_move {
+    if !ledger.has_move || facts.has_own_lists {
         return None;
     }
 
@@ -314,7 +391,7 @@ fn move_stops_all_nodes(facts: &Facts, host: HostIx) -> Option<Due> {
     let is_one_step = on(Database::Copy).count() == 1 && stayers + 1 == facts.running.len() && stayers > 0;
     let is_quiet =
         ledger.written_at.is_some_and(|at| at.after(seconds(2)) < since) && ledger.funded_at.is_some();
-    let is_sound = is_store_healthy(facts) && facts.gossip.is_first_start() && is_settled_at(facts, since);
+    let is_sound = is_store_healthy(facts) && facts.gossip.is_first_start() && facts.is_settled_at(since);
     (is_one_step && is_quiet && is_sound).then(|| Due::new(since, health.reports("peers_differ")))
 }
 
@@ -328,12 +405,11 @@ fn lose_a_transfer(situation: &mut Situation, is_accepted: bool) {
     situation.at(crash_ms, action("crash_store").with("crash", Value::Truth(true)));
     situation.watch_from(crash_ms);
 
-    let folders = on("state_folder", Target::ALL);
-    let accepted_ms = crash_ms + situation.draw.between(3_000, 8_000);
+    situation.require_state_folders();
     if is_accepted {
-        situation.during(1, accepted_ms, folders);
-    } else {
-        situation.at(1, folders);
+        let accepted_ms = crash_ms + situation.draw.between(3_000, 8_000);
+        situation.accepts_losses_ms = Some(accepted_ms);
+        situation.wait_until(accepted_ms + 2_000);
     }
 }
 
@@ -345,7 +421,7 @@ fn lost_at(facts: &Facts, client: &Client) -> Option<Instant> {
 
     let was_recorded = client.state_folder? < client.transfer.as_ref()?.0;
     let is_prompt = ledger.clients.iter().all(|peer| !peer.was_impaired);
-    (was_recorded && is_prompt && !ledger.has_redirect && !ledger.has_any_takeover()).then_some(lost_at)
+    (was_recorded && is_prompt && !ledger.has_redirect).then_some(lost_at)
 }
 
 fn loss_refused(facts: &Facts, host: HostIx) -> Option<Due> {
@@ -358,11 +434,14 @@ fn serves_after_acceptance(facts: &Facts, host: HostIx) -> Option<Due> {
     let lost_at = lost_at(facts, client)?;
 
     let since = client.accepted_at.filter(|accepted_at| *accepted_at > lost_at.after(CRASH))?;
-    is_settled_at(facts, lost_at).then(|| Due::new(since, health.can_commit))
+    if !facts.is_settled_at(lost_at) {
+        return None;
+    }
+    admitted(facts, host, Due::new(since, health.can_commit), recovery(&facts.settings))
 }
 
 fn restore_while_down(situation: &mut Situation) {
-    situation.at(1, on("state_folder", Target::ALL));
+    situation.require_state_folders();
     let at_ms = back_up(situation);
     let verb = situation.draw.pick(&["kill", "stop"]);
     situation.at(at_ms, on(verb, Target::ALL));
@@ -396,10 +475,6 @@ fn state_folder_guards_start(facts: &Facts, host: HostIx) -> Option<Due> {
 }
 
 fn start_unheard_on_a_copy(situation: &mut Situation) {
-    if situation.draw.one_in(2) {
-        situation.at(1, on("state_folder", Target::ALL));
-    }
-
     // The node misses the payments after the backup, so its own position says nothing against that.
     situation.is_scripted = true;
     let host = one(situation.host());
@@ -423,6 +498,6 @@ fn unheard_copy_refused(facts: &Facts, host: HostIx) -> Option<Due> {
 
     // A majority could activate the dump, and so could a node that lists only itself.
     let redirected = facts.ledger.clients.iter().filter(|client| client.redirected_at.is_some());
-    let is_by_itself = redirected.count() == 1 && facts.seeds.len() > 1;
+    let is_by_itself = redirected.count() == 1 && facts.starters.len() > 1 && !facts.has_own_lists;
     (is_on_dump && is_by_itself).then(|| Due::new(facts.process(host).booted_at, !health.can_commit))
 }
