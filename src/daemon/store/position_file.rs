@@ -214,6 +214,11 @@ impl PositionWriter {
         Self { file, saved: None, appended_bytes: 0, is_synced: true }
     }
 
+    /// Whether this is the position that was written last.
+    pub(super) fn has(&self, position: &Recorded) -> bool {
+        self.saved.as_ref() == Some(position)
+    }
+
     /// Records a position, so that it survives a crash of the process.
     pub(super) fn write(&mut self, position: Recorded) -> io::Result<()> {
         // After a loss, the higher counts have to go.

@@ -1,5 +1,6 @@
 //! Opens the ledger's tables in a PostgreSQL, and brings them up to date.
 
+mod batch;
 mod commits;
 mod confirm;
 mod connect;
@@ -18,7 +19,7 @@ use self::connect::{Options, PATIENCE, Server, Session, options};
 pub(super) use self::connect::{code, has_code};
 use self::locate::Purpose;
 pub(super) use self::offline::{Target, repair, seal};
-pub(super) use self::pool::{Place, Pool, Priority, Transaction};
+pub(super) use self::pool::{Opening, Place, Pool, Priority, Transaction};
 pub(super) use self::schema::MIGRATIONS as ROWS_MIGRATIONS;
 pub use self::schema::Postgres;
 pub(super) use self::upgrade::LEDGER_MIGRATIONS;

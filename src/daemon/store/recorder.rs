@@ -20,7 +20,12 @@ const WAIT_MAX: Duration = Duration::from_secs(1);
 /// The disk is reported after this many timeouts in a row.
 const TIMEOUTS_MAX: u32 = 5;
 
-type Write = fn(&mut PositionWriter, Recorded) -> io::Result<()>;
+/// Whose crash a write of the file has to survive.
+#[derive(Clone, Copy)]
+enum Durability {
+    Process,
+    Machine,
+}
 
 pub(super) struct Recorder {
     ledger: LedgerId,
@@ -65,12 +70,12 @@ impl Recorder {
     /// Records a commit before its caller learns of it. A failure cannot undo the commit, and [`Recorder::sync`] reports it.
     pub(super) async fn committed(&self, position: &Position) {
         if self.file.location != Location::ArchiveFolder {
-            let _reported_later = timeout(WAIT_MAX, self.save(position, PositionWriter::write)).await;
+            let _reported_later = timeout(WAIT_MAX, self.save(position, Durability::Process)).await;
         }
     }
 
     pub(super) async fn sync(&self, position: &Position) -> Result<(), StoreError> {
-        let saved = match timeout(WAIT_MAX, self.save(position, PositionWriter::write_durably)).await {
+        let saved = match timeout(WAIT_MAX, self.save(position, Durability::Machine)).await {
             Ok(saved) => {
                 self.timeouts.store(0, Ordering::Relaxed);
                 saved
@@ -86,7 +91,7 @@ impl Recorder {
         saved.map_err(|why| StoreError(refusal::writing(&self.file.path, &why)))
     }
 
-    async fn save(&self, position: &Position, write: Write) -> io::Result<()> {
+    async fn save(&self, position: &Position, durability: Durability) -> io::Result<()> {
         if !self.is_used.load(Ordering::Relaxed) {
             return Ok(());
         }
@@ -95,7 +100,12 @@ impl Recorder {
         let mut writer = Arc::clone(&self.writer).lock_owned().await;
         let Known { writes, served, .. } = position.known().clone();
         let recorded = Recorded { ledger: self.ledger, writes, served };
-        spawn_blocking(move || write(&mut writer, recorded)).await?
+        match durability {
+            // Another request of the same commit has written it.
+            Durability::Process if writer.has(&recorded) => Ok(()),
+            Durability::Process => spawn_blocking(move || writer.write(recorded)).await?,
+            Durability::Machine => spawn_blocking(move || writer.write_durably(recorded)).await?,
+        }
     }
 
     pub(super) fn refuses_losses(&self) -> bool {

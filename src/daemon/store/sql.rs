@@ -1,11 +1,16 @@
 //! What rows and the ledger need from a database: statements with numbered parameters, and rows of texts and whole numbers.
 
-mod postgres;
+mod pipeline;
+pub(super) mod postgres;
 mod sqlite;
+mod statement;
 
 use std::future::Future;
 
 use sqlx::{Arguments, ColumnIndex, Decode, Encode, Row, Type, ValueRef as _};
+
+pub(super) use self::pipeline::{Batching, Pipeline};
+pub(super) use self::statement::{Lookup, Statement};
 
 /// A parameter, or the content of a column.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -96,6 +101,28 @@ pub(super) trait Sql: Send {
         rest: &str,
     ) -> impl Future<Output = Result<Rows, sqlx::Error>> + Send;
 
+    /// The rows that a lookup finds. It has at least one key.
+    fn look_up(&mut self, lookup: Lookup) -> impl Future<Output = Result<Rows, sqlx::Error>> + Send;
+
+    /// The rows of each of these statements, which run in order. A [`Pipeline`] sends them together.
+    fn fetch_each(
+        &mut self,
+        statements: Vec<Statement>,
+    ) -> impl Future<Output = Result<Vec<Rows>, sqlx::Error>> + Send {
+        async {
+            let mut replies = Vec::new();
+            for statement in statements {
+                replies.push(statement.run(self).await?);
+            }
+            Ok(replies)
+        }
+    }
+
+    /// Executes a statement that changes rows. A [`Pipeline`] holds it back, so a later call may report its failure.
+    fn write(&mut self, statement: Statement) -> impl Future<Output = Result<(), sqlx::Error>> + Send {
+        async { statement.run(self).await.map(drop) }
+    }
+
     /// Executes an INSERT of rows, of which there is at least one: `into` comes before them, `or` after them.
     fn insert(
         &mut self,
@@ -146,7 +173,7 @@ where
 }
 
 /// What sqlx returns, read.
-fn read<R: Row>(rows: &[R]) -> Result<Rows, sqlx::Error>
+pub(super) fn read<R: Row>(rows: &[R]) -> Result<Rows, sqlx::Error>
 where
     usize: ColumnIndex<R>,
     for<'r> i64: Decode<'r, R::Database> + Type<R::Database>,

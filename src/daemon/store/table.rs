@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use super::columns::{Done, Failure};
 use super::seals::Seals;
-use super::sql::{Rows, Sql, Value};
+use super::sql::{Lookup, Rows, Sql, Statement, Value};
 
 /// Most rows in one statement: databases limit the number of parameters.
 pub(super) const LIST_MAX: usize = 1_024;
@@ -66,7 +66,64 @@ pub(super) struct Db<'a, S> {
     pub(super) seals: &'a Seals,
 }
 
+/// The rows of statements that were sent together, in their order.
+pub(super) struct Replies(std::vec::IntoIter<Rows>);
+
+impl Replies {
+    /// The rows of the next statement.
+    pub(super) fn rows(&mut self) -> Rows {
+        self.0.next().expect("each statement has a reply")
+    }
+}
+
 impl<S: Sql> Db<'_, S> {
+    /// The statement of [`Db::find_each`]. Pass its rows to [`Db::checked`].
+    pub(super) fn selection(&self, table: &Table, which: &str, values: Vec<Value>) -> Statement {
+        let from = format!("FROM {} {which}", table.name);
+        Statement::Select { columns: table.selected(self.seals), from, values }
+    }
+
+    /// A lookup of whole rows. Pass them to [`Db::checked`].
+    pub(super) fn lookup(&self, table: &Table, condition: &'static str, keys: Rows) -> Lookup {
+        Lookup { columns: table.selected(self.seals), table: table.name, condition, keys, locks: false }
+    }
+
+    /// Runs statements in order, and in one round trip if the connection can do that.
+    pub(super) async fn fetch_each(&mut self, statements: Vec<Statement>) -> Done<Replies> {
+        // A lookup takes no statement if it has no keys, and several if it has many.
+        let mut parts = Vec::new();
+        let mut part_counts = Vec::new();
+        for statement in statements {
+            let before = parts.len();
+            if let Statement::Lookup(mut lookup) = statement {
+                let mut keys = std::mem::take(&mut lookup.keys).into_iter().peekable();
+                while keys.peek().is_some() {
+                    let keys = keys.by_ref().take(LIST_MAX).collect();
+                    parts.push(Statement::Lookup(Lookup { keys, ..lookup.clone() }));
+                }
+            } else {
+                parts.push(statement);
+            }
+            part_counts.push(parts.len() - before);
+        }
+
+        let mut found = self.sql.fetch_each(parts).await?.into_iter();
+        let replies = part_counts.into_iter().map(|count| found.by_ref().take(count).flatten().collect());
+        Ok(Replies(replies.collect::<Vec<_>>().into_iter()))
+    }
+
+    /// The rows that a [`Lookup`] with this condition finds, each with whether it is what was written.
+    pub(super) async fn look_up(
+        &mut self,
+        table: &Table,
+        condition: &'static str,
+        keys: Rows,
+    ) -> Done<Vec<(Vec<Value>, bool)>> {
+        let lookup = Statement::Lookup(self.lookup(table, condition, keys));
+        let rows = self.fetch_each(vec![lookup]).await?.rows();
+        Ok(self.checked(table, rows))
+    }
+
     /// The rows that a statement returns, whatever they are.
     pub(super) async fn fetch(&mut self, statement: &str, values: Vec<Value>) -> Done<Rows> {
         Ok(self.sql.fetch(statement.to_owned(), values).await?)
@@ -130,7 +187,8 @@ impl<S: Sql> Db<'_, S> {
         Ok(found)
     }
 
-    fn checked(&self, table: &Table, rows: Rows) -> Vec<(Vec<Value>, bool)> {
+    /// Each row without its checksum, and with whether it is what was written.
+    pub(super) fn checked(&self, table: &Table, rows: Rows) -> Vec<(Vec<Value>, bool)> {
         let checked = rows.into_iter().map(|mut row| {
             let seal = row.pop();
             let is_true = self.seals.accepts(table.name, &row, seal);
@@ -181,7 +239,7 @@ impl<S: Sql> Db<'_, S> {
         let others: Vec<String> = columns.map(is).collect();
         let statement =
             format!("UPDATE {} SET {} WHERE {}", table.name, others.join(", "), keys.join(" AND "));
-        self.execute(&statement, row).await
+        Ok(self.sql.write(Statement::Plain { text: statement, values: row }).await?)
     }
 
     async fn write(&mut self, table: &Table, rows: Rows, or: &str) -> Done<()> {
@@ -192,7 +250,8 @@ impl<S: Sql> Db<'_, S> {
                 row.push(Value::Int(self.seals.seal(table.name, &row)));
                 row
             });
-            self.sql.insert(&into, sealed.collect(), or).await?;
+            let insert = Statement::Insert { into: into.clone(), rows: sealed.collect(), or: or.to_owned() };
+            self.sql.write(insert).await?;
         }
         Ok(())
     }

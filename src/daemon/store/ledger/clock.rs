@@ -21,7 +21,7 @@ use super::archive::ALONE;
 use super::redate::redate;
 use super::tables::Job;
 use crate::store::columns::{Columns, Done, Failure};
-use crate::store::sql::{Sql, Value};
+use crate::store::sql::{Rows, Sql, Statement, Value};
 use crate::store::table::{Db, Table};
 
 pub(super) const CLOCK: Table =
@@ -122,17 +122,32 @@ fn missing() -> Failure {
     )
 }
 
+/// The statement with which [`now`] reads the time. It locks no row.
+pub(super) fn reading<S: Sql>() -> Statement {
+    let text = format!(
+        "SELECT ({}), ({}), one, wall_ms, at_ms, redating, seal FROM ledger_clock",
+        S::NOW_MS,
+        S::WHOLE
+    );
+    Statement::Plain { text, values: Vec::new() }
+}
+
 /// The ledger's time. Every transaction begins with this, so none works on tables that are being restored.
 pub(super) async fn now<S: Sql>(db: &mut Db<'_, S>, witness: &Witness, timing: Timing) -> Done<i64> {
     if timing == Timing::Begins {
         begin(db).await?;
     }
-    let statement = format!(
-        "SELECT ({}), ({}), one, wall_ms, at_ms, redating, seal FROM ledger_clock",
-        S::NOW_MS,
-        S::WHOLE
-    );
-    let found = db.fetch(&statement, Vec::new()).await?;
+    let found = db.fetch_each(vec![reading::<S>()]).await?.rows();
+    now_from(db, witness, timing, found).await
+}
+
+/// Like [`now`], in a transaction that began with [`reading`], which `found` these rows.
+pub(super) async fn now_from<S: Sql>(
+    db: &mut Db<'_, S>,
+    witness: &Witness,
+    timing: Timing,
+    found: Rows,
+) -> Done<i64> {
     let Some([Value::Int(wall_ms), is_whole, row @ .., seal]) = found.first().map(Vec::as_slice) else {
         super::check_whole(db.sql).await?;
         return Err(missing());

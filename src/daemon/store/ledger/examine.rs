@@ -26,7 +26,9 @@ impl Ledger {
 
         let Examined { has_money, writes, acceptances } = match &self.kind {
             Kind::Postgres(pool) => return in_time(self.examine_postgres(pool, known)).await,
-            Kind::Sqlite { reader, .. } => self.on_sqlite(&mut *reader.file.lock().await, &Examine).await?,
+            Kind::Sqlite { reader, .. } => {
+                self.read_from_sqlite(&mut *reader.inner.lock().await, &Examine).await?
+            }
             Kind::Memory(memory) => Examine.in_memory(&mut *memory.lock().await),
         };
         Ok(Some(StoreState {
@@ -78,7 +80,7 @@ impl Ledger {
 
         let mut db = Db { sql: transaction.sql(), seals: &self.seals };
         let Examined { has_money, writes, acceptances } =
-            tables::carry_out(&mut db, &self.witness, &Examine).await?;
+            tables::carry_out(&mut db, &self.witness, &Examine, None).await?;
         let lineage = lineage(db.sql).await?;
         let (activation, is_copy) = activation::read(db.sql).await?;
         let evicted = takeover::read_evicted(db.sql).await?;

@@ -3,6 +3,9 @@
 //! Sessions are locked before accounts, and accounts in the order of their names, so two transactions never wait for each
 //! other. An account that does not exist yet cannot be locked: if two transactions create it at once, the later one starts
 //! again.
+//!
+//! A payment sends its locks and lookups in one round trip. They stay separate statements, because a statement does not see what
+//! was committed while it waited for a lock.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -12,23 +15,30 @@ use firedrill_core::netting::store::memory::{Known, LedgerState, Session};
 use firedrill_core::netting::store::{
     ACCOUNTS_MAX, Accounts, LINES_MAX, Phase, Request, chunk_id, comp_id, movement_id, transfer_id,
 };
+use firedrill_core::netting::takeover::NodeList;
 
 use super::archive::is_left_behind;
-use super::missing;
 use super::rows::{
-    ACCOUNTS, LINES, MOVEMENTS, POSITIONS, POSTINGS, SESSIONS, line_of, place_of, take_account,
+    ACCOUNTS, LINES, MOVEMENTS, POSITIONS, POSTINGS, SESSIONS, last_line_of, line_of, place_of, take_account,
     take_movement, take_position, take_posting, take_session,
 };
 use super::unlisted::Place;
+use super::{missing, takeover};
 use crate::store::columns::{Columns, Done, Failure, untrue};
-use crate::store::sql::{Sql, Value};
-use crate::store::table::Db;
+use crate::store::sql::{Lookup, Rows, Sql, Statement, Value};
+use crate::store::table::{Db, Replies};
 
+/// Rows with whether each is what was written.
+type Checked = [(Vec<Value>, bool)];
+
+/// With `checks_owner`, this returns the node list that has to admit the request, if there is one. It is locked after the accounts, so
+/// that a request that waits for one does not hold up a change of the list.
 pub(super) async fn load<S: Sql>(
     db: &mut Db<'_, S>,
     memory: &mut LedgerState,
     request: &Request,
-) -> Done<()> {
+    checks_owner: bool,
+) -> Done<Option<NodeList>> {
     match request {
         Request::Open { session, scope, .. } => {
             load_session(db, memory, session).await?;
@@ -36,26 +46,12 @@ pub(super) async fn load<S: Sql>(
                 let which = format!("WHERE scope = $1 AND phase = 'open'{}", S::LOCK);
                 load_sessions(db, memory, &which, vec![scope.as_str().into()]).await?;
             }
+            if checks_owner {
+                return takeover::take_list(&mut db.fetch_each(takeover::list_statements().into()).await?);
+            }
         }
         Request::Accept { session, movements } => {
-            load_session(db, memory, session).await?;
-            let Some(scope) = memory.sessions.get(session).map(|session| session.scope.clone()) else {
-                return Ok(());
-            };
-            let keys: BTreeSet<&Key> = movements.iter().map(Movement::key).collect();
-            load_keys(db, memory, &scope, &keys).await?;
-            load_wallets(db, memory, movements).await?;
-            loop {
-                load_positions(db, memory, None, movements.iter().flat_map(Movement::wallet_legs)).await?;
-
-                // A wallet without an account could not be locked. If it has one by now, its positions may be out of date.
-                let locked = memory.statements.len();
-                load_wallets(db, memory, movements).await?;
-                if memory.statements.len() == locked {
-                    break;
-                }
-                memory.positions.clear();
-            }
+            return load_accept(db, memory, session, movements, checks_owner).await;
         }
         Request::Close { session, .. } => load_session(db, memory, session).await?,
         Request::Journal { session } => {
@@ -101,7 +97,7 @@ pub(super) async fn load<S: Sql>(
                 Some(Session { phase: Phase::Replaying, .. }) => {
                     load_entries(db, memory, session, None).await?;
                 }
-                Some(_) | None => return Ok(()),
+                Some(_) | None => return Ok(None),
             }
             load_postings(db, memory, &of_chunks(session, 0..*chunks)).await?;
             let of_session = vec![session.as_str().into()];
@@ -114,15 +110,7 @@ pub(super) async fn load<S: Sql>(
             let names = reserved.iter().map(|(account, currency)| (account, currency));
             load_balances(db, memory, names.collect()).await?;
         }
-        Request::Transfer(movement) => {
-            // The locks come first, so that a retry waits for an attempt that is under way, and then sees its posting.
-            load_accounts(db, memory, movement.legs()).await?;
-            let names = [transfer_id(movement.key())];
-            if has_trace(db, &names[0]).await? {
-                load_postings(db, memory, &names).await?;
-                check_new(db, memory, &names).await?;
-            }
-        }
+        Request::Transfer(movement) => load_transfer(db, memory, movement).await?,
         Request::Credit { account, currency, .. } => {
             let owing = Account::issuance();
             load_balances(db, memory, BTreeSet::from([(account, currency), (&owing, currency)])).await?;
@@ -134,7 +122,82 @@ pub(super) async fn load<S: Sql>(
         Request::Result { scope, key } => load_keys(db, memory, scope, &BTreeSet::from([key])).await?,
         Request::ListUnsettled { .. } | Request::Settled { .. } | Request::Reconcile => {}
     }
+    Ok(None)
+}
+
+async fn load_transfer<S: Sql>(
+    db: &mut Db<'_, S>,
+    memory: &mut LedgerState,
+    movement: &Movement,
+) -> Done<()> {
+    // Whether a posting or any of its lines exists. Most keys are new, and then nothing else is read.
+    const TRACES: &str =
+        "SELECT id FROM postings WHERE id = $1 UNION ALL SELECT posting FROM lines WHERE posting = $1";
+
+    let accounts = movement.legs().iter().map(|leg| (&leg.account, &leg.currency)).collect();
+    let names = [transfer_id(movement.key())];
+
+    // The locks come first, so that a retry waits for an attempt that is under way, and then sees its posting.
+    let mut statements = Vec::from(balance_statements(db, &accounts));
+    statements.push(Statement::Plain { text: TRACES.to_owned(), values: vec![names[0].as_str().into()] });
+    let mut replies = db.fetch_each(statements).await?;
+
+    take_balances(db, memory, &accounts, &mut replies).await?;
+    if !replies.rows().is_empty() {
+        load_postings(db, memory, &names).await?;
+        check_new(db, memory, &names).await?;
+    }
     Ok(())
+}
+
+async fn load_accept<S: Sql>(
+    db: &mut Db<'_, S>,
+    memory: &mut LedgerState,
+    session: &SessionId,
+    movements: &[Movement],
+    checks_owner: bool,
+) -> Done<Option<NodeList>> {
+    const IN_SCOPE_OF_SESSION: &str =
+        "scope = (SELECT sessions.scope FROM sessions WHERE sessions.id = column1) AND key = column2";
+
+    let keys: BTreeSet<&Key> = movements.iter().map(Movement::key).collect();
+    let in_session = keys.iter().map(|key| vec![session.as_str().into(), key.as_str().into()]).collect();
+    let wallets = unread_wallets(memory, movements);
+    let wallet_legs = || movements.iter().flat_map(Movement::wallet_legs);
+
+    let mut statements = vec![
+        db.selection(&SESSIONS, &format!("WHERE id = $1{}", S::LOCK), vec![session.as_str().into()]),
+        Statement::Lookup(db.lookup(&MOVEMENTS, IN_SCOPE_OF_SESSION, in_session)),
+    ];
+    statements.extend(balance_statements(db, &wallets));
+    statements.push(positions_statement(db, None, wallet_legs()));
+    if checks_owner {
+        statements.extend(takeover::list_statements());
+    }
+    let mut replies = db.fetch_each(statements).await?;
+
+    for row in db.checked(&SESSIONS, replies.rows()) {
+        take_session(memory, &SESSIONS.sound(row)?)?;
+    }
+    let Some(scope) = memory.sessions.get(session).map(|session| session.scope.clone()) else {
+        return Ok(None);
+    };
+    take_keys(db, memory, &scope, &keys, &db.checked(&MOVEMENTS, replies.rows())).await?;
+    take_balances(db, memory, &wallets, &mut replies).await?;
+    take_positions(db, memory, replies.rows())?;
+
+    loop {
+        // A wallet without an account could not be locked. If it has one by now, its positions may be out of date.
+        let locked = memory.statements.len();
+        load_balances(db, memory, unread_wallets(memory, movements)).await?;
+        if memory.statements.len() == locked {
+            break;
+        }
+        memory.positions.clear();
+        load_positions(db, memory, None, wallet_legs()).await?;
+    }
+
+    if checks_owner { takeover::take_list(&mut replies) } else { Ok(None) }
 }
 
 pub(super) async fn load_session<S: Sql>(
@@ -160,8 +223,27 @@ async fn load_keys<S: Sql>(
     scope: &Scope,
     keys: &BTreeSet<&Key>,
 ) -> Done<()> {
-    let keys = || keys.iter().map(|key| vec![scope.as_str().into(), key.as_str().into()]).collect();
-    let rows = db.find_among(&MOVEMENTS, "scope, key", keys(), "").await?;
+    let rows = find_keys(db, scope, keys).await?;
+    take_keys(db, memory, scope, keys, &rows).await
+}
+
+async fn find_keys<S: Sql>(
+    db: &mut Db<'_, S>,
+    scope: &Scope,
+    keys: &BTreeSet<&Key>,
+) -> Done<Vec<(Vec<Value>, bool)>> {
+    let keys = keys.iter().map(|key| vec![scope.as_str().into(), key.as_str().into()]).collect();
+    db.look_up(&MOVEMENTS, "scope = column1 AND key = column2", keys).await
+}
+
+/// Takes in the `rows` that were found for these keys.
+async fn take_keys<S: Sql>(
+    db: &mut Db<'_, S>,
+    memory: &mut LedgerState,
+    scope: &Scope,
+    keys: &BTreeSet<&Key>,
+    rows: &Checked,
+) -> Done<()> {
     rows.iter().try_for_each(|row| take_movement(memory, row))?;
     // What became of them also depends on how far their sessions have come.
     let sessions = memory.keys.values().filter_map(|known| match known {
@@ -173,14 +255,14 @@ async fn load_keys<S: Sql>(
         return Ok(());
     }
     let names = sessions.iter().map(|id| vec![id.as_str().into()]).collect();
-    for row in db.find_among(&SESSIONS, "id", names, "").await? {
+    for row in db.look_up(&SESSIONS, "id = column1", names).await? {
         take_session(memory, &SESSIONS.sound(row)?)?;
     }
 
     // These sessions are not locked. A movement that was rejected since the first read would pass for posted with its session.
     memory.keys.clear();
     memory.entries.clear();
-    let rows = db.find_among(&MOVEMENTS, "scope, key", keys(), "").await?;
+    let rows = find_keys(db, scope, keys).await?;
     rows.iter().try_for_each(|row| take_movement(memory, row))
 }
 
@@ -247,17 +329,10 @@ pub(super) async fn load_postings<S: Sql>(
     names: &[String],
 ) -> Done<()> {
     let names = names.iter().map(|name| vec![name.as_str().into()]).collect();
-    for row in db.find_among(&POSTINGS, "id", names, "").await? {
+    for row in db.look_up(&POSTINGS, "id = column1", names).await? {
         take_posting(memory, &POSTINGS.sound(row)?)?;
     }
     Ok(())
-}
-
-/// Whether a posting or any of its lines exists. Most keys are new, and this shows that in one round trip instead of two.
-async fn has_trace<S: Sql>(db: &mut Db<'_, S>, name: &str) -> Done<bool> {
-    const TRACES: &str =
-        "SELECT id FROM postings WHERE id = $1 UNION ALL SELECT posting FROM lines WHERE posting = $1";
-    Ok(!db.fetch(TRACES, vec![name.into()]).await?.is_empty())
 }
 
 /// Makes sure that a posting that is not there never was: its lines would still say so, unless it is old enough to have left the
@@ -293,19 +368,29 @@ async fn load_positions<S: Sql>(
     session: Option<&SessionId>,
     legs: impl IntoIterator<Item = &Leg>,
 ) -> Done<()> {
+    let rows = db.fetch_each(vec![positions_statement(db, session, legs)]).await?.rows();
+    take_positions(db, memory, rows)
+}
+
+fn positions_statement<'a, S: Sql>(
+    db: &Db<'_, S>,
+    session: Option<&SessionId>,
+    legs: impl IntoIterator<Item = &'a Leg>,
+) -> Statement {
     let wallets = legs.into_iter().filter(|leg| leg.account.is_wallet());
     let wallets: BTreeSet<&Account> = wallets.map(|leg| &leg.account).collect();
     let names = wallets.into_iter().map(|account| Value::from(account.as_str()));
-    let found = match session {
+    Statement::Lookup(match session {
         Some(session) => {
             let places = names.map(|account| vec![session.as_str().into(), account]).collect();
-            db.find_among(&POSITIONS, "session, account", places, "").await?
+            db.lookup(&POSITIONS, "session = column1 AND account = column2", places)
         }
-        None => {
-            db.find_among(&POSITIONS, "account", names.map(|account| vec![account]).collect(), "").await?
-        }
-    };
-    found.iter().try_for_each(|row| take_position(memory, row))
+        None => db.lookup(&POSITIONS, "account = column1", names.map(|account| vec![account]).collect()),
+    })
+}
+
+fn take_positions<S: Sql>(db: &Db<'_, S>, memory: &mut LedgerState, rows: Rows) -> Done<()> {
+    db.checked(&POSITIONS, rows).iter().try_for_each(|row| take_position(memory, row))
 }
 
 /// What all sessions reserve of the accounts in `memory`.
@@ -329,12 +414,11 @@ pub(super) async fn reserved_by_positions<S: Sql>(
     Ok(sums)
 }
 
-/// Reads the wallets that movements take from, unless it has, or they are refused anyway.
-async fn load_wallets<S: Sql>(
-    db: &mut Db<'_, S>,
-    memory: &mut LedgerState,
-    movements: &[Movement],
-) -> Done<()> {
+/// The wallets that movements take from, unless they were read, or are refused anyway.
+fn unread_wallets<'a>(
+    memory: &LedgerState,
+    movements: &'a [Movement],
+) -> BTreeSet<(&'a Account, &'a Currency)> {
     let wallets =
         movements.iter().flat_map(Movement::wallet_debits).map(|(account, currency, _)| (account, currency));
     let is_new = |(account, currency): &(&Account, &Currency)| {
@@ -342,8 +426,7 @@ async fn load_wallets<S: Sql>(
             memory.altered.iter().any(|refused| (&refused.0, &refused.1) == (*account, *currency));
         !is_refused && memory.balances.get(*account).is_none_or(|balances| !balances.contains_key(*currency))
     };
-    let wallets = wallets.filter(is_new).collect();
-    load_balances(db, memory, wallets).await
+    wallets.filter(is_new).collect()
 }
 
 async fn load_accounts<S: Sql>(db: &mut Db<'_, S>, memory: &mut LedgerState, legs: &[Leg]) -> Done<()> {
@@ -356,38 +439,80 @@ pub(super) async fn load_balances<S: Sql>(
     memory: &mut LedgerState,
     accounts: BTreeSet<(&Account, &Currency)>,
 ) -> Done<()> {
-    let place = |(account, currency): (&Account, &Currency)| {
-        vec![Value::from(account.as_str()), currency.as_str().into()]
-    };
-    let places = accounts.iter().copied().map(place).collect();
-    let rest = format!("ORDER BY account, currency{}", S::LOCK);
-    let rows = db.find_among(&ACCOUNTS, "account, currency", places, &rest).await?;
-    take_accounts(db, memory, &rows).await?;
-    missing::freeze_balances(db, memory, &accounts).await
+    let mut replies = db.fetch_each(balance_statements(db, &accounts).into()).await?;
+    take_balances(db, memory, &accounts, &mut replies).await
+}
+
+/// The statements that lock accounts, and read the ends of their statements.
+fn balance_statements<S: Sql>(db: &Db<'_, S>, accounts: &BTreeSet<(&Account, &Currency)>) -> [Statement; 2] {
+    // An altered row may have any count of lines, and the sum must not overflow.
+    const AFTER_LAST_LINE: &str = "account = column1 AND currency = column2 AND number = column3 + \
+        (SELECT accounts.lines FROM accounts WHERE accounts.account = column1 AND accounts.currency = column2 \
+        AND accounts.lines < 9223372036854775807)";
+
+    let mut places = Vec::new();
+    let mut ends = Vec::new();
+    for (account, currency) in accounts {
+        places.push(vec![account.as_str().into(), currency.as_str().into()]);
+        // The last line, and the one after it, which is not there.
+        ends.extend(
+            [0, 1].map(|step| vec![account.as_str().into(), currency.as_str().into(), Value::Int(step)]),
+        );
+    }
+
+    let lock =
+        Lookup { locks: true, ..db.lookup(&ACCOUNTS, "account = column1 AND currency = column2", places) };
+    [lock, db.lookup(&LINES, AFTER_LAST_LINE, ends)].map(Statement::Lookup)
+}
+
+/// Takes the replies to [`balance_statements`].
+async fn take_balances<S: Sql>(
+    db: &mut Db<'_, S>,
+    memory: &mut LedgerState,
+    accounts: &BTreeSet<(&Account, &Currency)>,
+    replies: &mut Replies,
+) -> Done<()> {
+    let rows = db.checked(&ACCOUNTS, replies.rows());
+    let lines = db.checked(&LINES, replies.rows());
+    take_accounts_with_lines(memory, &rows, &lines)?;
+    missing::freeze_balances(db, memory, accounts).await
+}
+
+/// Takes in the rows of accounts that were read without a lock, and reads the ends of their statements.
+pub(super) async fn take_accounts<S: Sql>(
+    db: &mut Db<'_, S>,
+    memory: &mut LedgerState,
+    rows: &Checked,
+) -> Done<()> {
+    let mut ends = Vec::new();
+    for (row, _) in rows {
+        let (account, currency) = place_of(row)?;
+        let last = last_line_of(row)?;
+        // The last line, and the one after it, which is not there.
+        for number in [last, last.saturating_add(1)] {
+            ends.push(vec![account.as_str().into(), currency.as_str().into(), number.into()]);
+        }
+    }
+
+    let lines =
+        db.look_up(&LINES, "account = column1 AND currency = column2 AND number = column3", ends).await?;
+    take_accounts_with_lines(memory, rows, &lines)
 }
 
 /// Takes in what accounts have. One that has not what the last line of its statement says is altered: its row may come from a
 /// backup.
-pub(super) async fn take_accounts<S: Sql>(
-    db: &mut Db<'_, S>,
-    memory: &mut LedgerState,
-    rows: &[(Vec<Value>, bool)],
-) -> Done<()> {
-    let (mut ends, mut lines) = (BTreeMap::new(), Vec::new());
+fn take_accounts_with_lines(memory: &mut LedgerState, rows: &Checked, lines: &Checked) -> Done<()> {
+    let mut ends = BTreeMap::new();
     for row in rows {
         let (place, minor, last) = take_account(memory, row)?;
-        // The last line, and the one after it, which is not there.
-        for number in [last, last.saturating_add(1)] {
-            lines.push(vec![place.0.as_str().into(), place.1.as_str().into(), number.into()]);
-        }
         let end = if last == 0 { Vec::new() } else { vec![(last, minor)] };
         ends.insert(place, (end, minor == 0 || last > 0));
     }
     let mut found = BTreeMap::<_, Vec<(i64, i64)>>::new();
-    for (row, is_true) in db.find_among(&LINES, "account, currency, number", lines, "").await? {
-        let line = line_of(&row)?;
-        if is_true {
-            found.entry(place_of(&row)?).or_default().push((line.number.cast_signed(), line.balance));
+    for (row, is_true) in lines {
+        let line = line_of(row)?;
+        if *is_true {
+            found.entry(place_of(row)?).or_default().push((line.number.cast_signed(), line.balance));
         }
     }
     for (place, (end, has_begun)) in ends {

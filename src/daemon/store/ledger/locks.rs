@@ -111,7 +111,7 @@ impl LockedAccounts {
 
         // The queue of callers may be full of requests for these very accounts.
         let mut transaction =
-            pool.place(Priority::HealthCheck).await?.begin_verified(gate, BEGIN_IMPATIENT).await?;
+            pool.place(Priority::HealthCheck).await?.begin_verified(gate, BEGIN_IMPATIENT.into()).await?;
         let rows = transaction.sql().select_among(COLUMNS, FROM, accounts, IS_LOCKED).await;
         transaction.roll_back(rows.as_ref().err()).await;
         let rows = rows?;

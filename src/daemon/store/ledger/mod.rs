@@ -1,10 +1,11 @@
 //! The store of the netting: sessions, ledger and reservations in memory, an SQLite file or a PostgreSQL.
 //!
-//! Each request is one transaction, and the contract itself carries it out ([`LedgerState`]): the rows that it touches
+//! Each request is atomic, and the contract itself carries it out ([`LedgerState`]): the rows that it touches
 //! are read, handled, and written back if they changed. Commits are synced (`synchronous = FULL`, `synchronous_commit =
 //! on`), so an answer never reports anything that a power loss could undo.
 //!
-//! SQLite has one writer at a time. PostgreSQL has several: rows are locked before they are read. If two transactions
+//! SQLite has one writer at a time, and requests that wait for it share a commit ([`group`]). On PostgreSQL each request is one
+//! transaction, and several run at once: rows are locked before they are read. If two transactions
 //! create the same thing at once, a unique constraint detects it by name, and the later one starts again. A node that
 //! stops in the middle of a transaction, frozen or cut off, blocks the others for at most 3 s.
 //!
@@ -18,6 +19,7 @@ mod check;
 mod clock;
 mod currency;
 mod examine;
+mod group;
 mod heartbeat;
 mod history;
 mod load;
@@ -65,6 +67,7 @@ use self::check::Progress;
 pub(super) use self::check::first_findings;
 use self::clock::{Aged, CLOCK, Confirm, GAPS, Tick, Witness};
 use self::currency::{CURRENCIES, Credited};
+use self::group::Writer;
 pub(super) use self::history::Copy;
 use self::history::{COPY, FORKS, Follow};
 use self::locks::LockedAccounts;
@@ -172,8 +175,8 @@ enum Kind {
     Memory(Box<Mutex<LedgerState>>),
     /// One writer at a time, and somebody who reads beside it.
     Sqlite {
-        writer: Box<Queued>,
-        reader: Box<Queued>,
+        writer: Box<Writer>,
+        reader: Box<Queued<File>>,
     },
     Postgres(Pool),
 }
@@ -228,7 +231,8 @@ impl Ledger {
     /// Like [`Ledger::in_file`], on an open file.
     pub(crate) async fn on(file: File) -> Result<Self, StoreError> {
         let (seals, path) = (file.seals().clone(), file.path().to_owned());
-        let [reader, writer] = [file.again(), file].map(|file| Box::new(Queued::new(file)));
+        let reader = Box::new(Queued::new(file.again()));
+        let writer = Box::new(Writer::new(file.with_savepoints().await));
         let ledger = Self { copy: Copy::of_file(&path), ..Self::of(Kind::Sqlite { writer, reader }, seals) };
         ledger
             .begun()
@@ -405,8 +409,8 @@ impl Ledger {
         match &self.kind {
             Kind::Memory(_) => {}
             Kind::Sqlite { writer, reader } => {
-                reader.file.lock().await.disconnect().await;
-                writer.file.lock().await.end().await;
+                reader.inner.lock().await.disconnect().await;
+                writer.end().await;
             }
             Kind::Postgres(pool) => {
                 // A server that does not answer must not keep a finished process alive.
@@ -422,7 +426,7 @@ impl Ledger {
         let place = match &self.kind {
             Kind::Memory(_) => Place::Memory,
             // With a connection of its own, so nobody waits.
-            Kind::Sqlite { reader, .. } => Place::Sqlite(Box::new(reader.file.lock().await.again())),
+            Kind::Sqlite { reader, .. } => Place::Sqlite(Box::new(reader.inner.lock().await.again())),
             Kind::Postgres(pool) => Place::Postgres(pool.clone()),
         };
         Inspector { place, seals: self.seals.clone(), progress: Progress::default() }

@@ -223,6 +223,11 @@ pub(super) fn take_account(
     Ok((place, balance.minor, lines))
 }
 
+/// The number of the last line, according to the row of an account.
+pub(super) fn last_line_of(row: &[Value]) -> Done<i64> {
+    Columns::of(row.get(4..)).int("accounts.lines")
+}
+
 pub(super) fn account_row(
     account: &Account,
     currency: &Currency,

@@ -8,7 +8,7 @@ use super::rows::{
     position_row, posting_row, session_row,
 };
 use crate::store::columns::Done;
-use crate::store::sql::Sql;
+use crate::store::sql::{Sql, Statement};
 use crate::store::table::Db;
 
 /// Writes what differs between two states.
@@ -42,7 +42,7 @@ async fn save_sessions<S: Sql>(db: &mut Db<'_, S>, before: &LedgerState, after: 
     }
     for (id, session) in changed().filter(|(id, _)| !before.sessions.contains_key(*id)) {
         db.insert(&SESSIONS, vec![session_row(id, session)?]).await?;
-        db.execute(TURN, vec![id.as_str().into()]).await?;
+        db.sql.write(Statement::Plain { text: TURN.to_owned(), values: vec![id.as_str().into()] }).await?;
     }
     Ok(())
 }

@@ -18,12 +18,11 @@ use super::history::Copy;
 use super::load::{check_new, is_settled, load, load_postings};
 use super::rows::{RESULTS, SESSIONS, has_altered_movement, take_session};
 use super::save::save;
-use super::takeover;
 use super::unlisted::{self, Place, Unlisted};
 use super::words::word;
 use crate::store::columns::{Columns, Done};
 use crate::store::postgres::Priority;
-use crate::store::sql::{Sql, Value};
+use crate::store::sql::{Rows, Sql, Value};
 use crate::store::table::Db;
 
 /// What one transaction does.
@@ -42,6 +41,11 @@ pub(super) trait Job: Sync {
 
     /// Whether it advances the ledger's position, because no node would make up for its loss.
     fn is_counted(&self) -> bool {
+        false
+    }
+
+    /// Whether it may share its commit with others on SQLite. They then wait for it, so it must be brief.
+    fn shares_commit(&self) -> bool {
         false
     }
 
@@ -99,6 +103,10 @@ impl Job for Handle<'_> {
         !self.only_reads() && !matches!(self.request, Request::ListUnsettled { .. } | Request::Credit { .. })
     }
 
+    fn shares_commit(&self) -> bool {
+        true
+    }
+
     fn shows_outcome(output: &Self::Output) -> bool {
         match output {
             Some((Answer::Verdicts(verdicts), _)) => !verdicts.is_empty(),
@@ -124,7 +132,7 @@ impl Job for Handle<'_> {
         // The contract leaves the movements of an altered wallet undecided, along with the rest of their batch.
         let mut memory = LedgerState::default();
         memory.altered.clone_from(&self.locked);
-        load(db, &mut memory, request).await?;
+        let list = load(db, &mut memory, request, self.checks_owner).await?;
         if matches!(request, Request::Result { .. }) && has_altered_movement(&memory) {
             // The key names something else than what was recorded, so nothing is known of that.
             return Ok(Some((Answer::Verdicts(vec![Verdict::Conflict]), None)));
@@ -134,8 +142,7 @@ impl Job for Handle<'_> {
             return Ok(Some((memory.handle(now, request), None)));
         }
 
-        // This comes after the locks on accounts, so that a request that waits for one does not hold up a change of the list.
-        if self.checks_owner && !takeover::admits(db, &memory, request).await? {
+        if list.is_some_and(|list| !list.admits(&memory, request)) {
             return Ok(None);
         }
 
@@ -211,13 +218,17 @@ impl Job for FindTransfer<'_> {
     }
 }
 
-/// Does a job in a transaction that has begun.
+/// Does a job in a transaction that has begun. `clock_rows` are those of [`clock::reading`], if it began with that.
 pub(super) async fn carry_out<S: Sql, J: Job>(
     db: &mut Db<'_, S>,
     witness: &Witness,
     job: &J,
+    clock_rows: Option<Rows>,
 ) -> Done<J::Output> {
-    let now_ms = clock::now(db, witness, job.timing()).await?;
+    let now_ms = match clock_rows {
+        Some(found) => clock::now_from(db, witness, job.timing(), found).await?,
+        None => clock::now(db, witness, job.timing()).await?,
+    };
     job.on_tables(db, WallTime::from_unix_ms(now_ms)).await
 }
 

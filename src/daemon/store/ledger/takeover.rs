@@ -11,7 +11,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use firedrill_core::id::NodeId;
-use firedrill_core::netting::store::Request;
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::netting::takeover::{
     EvictionError, Heartbeat, NodeList, Presence, Probing, Report, Roster, Setup, Snapshot,
@@ -24,10 +23,11 @@ use super::tables::Job;
 use super::{Ledger, LedgerError};
 use crate::store::columns::{Columns, Done, Failure, untrue};
 use crate::store::postgres::Priority;
-use crate::store::sql::Sql;
-use crate::store::table::Db;
+use crate::store::sql::{Rows, Sql, Statement};
+use crate::store::table::{Db, Replies};
 
 const LIST: &str = "takeover_list";
+const READ_LIST: &str = "SELECT version, nodes FROM takeover_list";
 /// Appends queue behind a change of the list that waits for its lock, so the change gives up soon.
 const GIVE_UP_SOON: &str = "SET LOCAL lock_timeout = '750ms'";
 const ONLY_SHARED: &str = "take-over runs only on PostgreSQL";
@@ -61,19 +61,16 @@ impl Ledger {
     }
 }
 
-/// Whether the current list admits a request. If it does, that stays so until the transaction ends.
-pub(super) async fn admits<S: Sql>(
-    db: &mut Db<'_, S>,
-    loaded: &LedgerState,
-    request: &Request,
-) -> Done<bool> {
-    if !matches!(request, Request::Open { .. } | Request::Accept { .. }) {
-        return Ok(true);
-    }
-
+/// The statements that read the list for an append, and keep it as it is until the transaction ends.
+pub(super) fn list_statements() -> [Statement; 2] {
     // Unlike a shared row lock, this writes nothing, and cannot starve a change of the list.
-    db.execute("LOCK TABLE takeover_list IN ROW SHARE MODE", Vec::new()).await?;
-    Ok(read_list(db).await?.is_none_or(|list| list.admits(loaded, request)))
+    [Statement::of("LOCK TABLE takeover_list IN ROW SHARE MODE"), Statement::of(READ_LIST)]
+}
+
+/// Takes the replies to [`list_statements`].
+pub(super) fn take_list(replies: &mut Replies) -> Done<Option<NodeList>> {
+    let _locked = replies.rows();
+    list_of(replies.rows())
 }
 
 struct Start<'a> {
@@ -271,9 +268,11 @@ fn take_report(columns: &mut Columns<'_>) -> Done<Option<Report>> {
 }
 
 async fn read_list<S: Sql>(db: &mut Db<'_, S>) -> Done<Option<NodeList>> {
-    let Some(row) = db.fetch("SELECT version, nodes FROM takeover_list", Vec::new()).await?.pop() else {
-        return Ok(None);
-    };
+    list_of(db.fetch(READ_LIST, Vec::new()).await?)
+}
+
+fn list_of(mut rows: Rows) -> Done<Option<NodeList>> {
+    let Some(row) = rows.pop() else { return Ok(None) };
 
     let mut columns = Columns::of(Some(&row));
     let version = columns.count("takeover_list.version")?;

@@ -5,16 +5,17 @@ use std::time::Duration;
 
 use firedrill_core::netting::machine::ANSWER_PATIENCE;
 use firedrill_core::netting::store::Request;
-use sqlx::Connection as _;
+use sqlx::{Connection as _, PgConnection};
 use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::locks::{BEGIN_IMPATIENT, POLL_INTERVAL, WAIT_MAX};
 use super::tables::{self, Handle, Job};
-use super::{Cause, Kind, Ledger, LedgerError, writes};
+use super::{Cause, Kind, Ledger, LedgerError, clock, writes};
 use crate::store::columns::{Done, Failure};
-use crate::store::postgres::{Place, Pool, Priority, code, has_code};
-use crate::store::sqlite::{BEGIN_WRITE, File};
+use crate::store::postgres::{Opening, Place, Pool, Priority, code, has_code};
+use crate::store::sql::Pipeline;
+use crate::store::sqlite::File;
 use crate::store::table::Db;
 
 /// How often a transaction is repeated because another one conflicted with it.
@@ -36,23 +37,31 @@ const QUEUE_TIME_MAX: Duration = ANSWER_PATIENCE;
 
 /// One connection to an SQLite file, and the queue for it.
 #[derive(Debug)]
-pub(super) struct Queued {
+pub(super) struct Queued<T> {
     /// Callers queue here first, so that a health check waits for one transaction at most.
     callers: Mutex<()>,
-    pub(super) file: Mutex<File>,
+    pub(super) inner: Mutex<T>,
 }
 
-impl Queued {
-    pub(super) fn new(file: File) -> Self {
-        Self { callers: Mutex::default(), file: Mutex::new(file) }
+impl<T> Queued<T> {
+    pub(super) fn new(inner: T) -> Self {
+        Self { callers: Mutex::default(), inner: Mutex::new(inner) }
     }
 
-    async fn lock(&self, priority: Priority) -> MutexGuard<'_, File> {
+    pub(super) async fn lock(&self, priority: Priority) -> MutexGuard<'_, T> {
         let _first_in_line = match priority {
             Priority::Caller => Some(self.callers.lock().await),
             Priority::HealthCheck => None,
         };
-        self.file.lock().await
+        self.inner.lock().await
+    }
+
+    /// Gives up after [`QUEUE_TIME_MAX`].
+    pub(super) async fn lock_in_time(&self, priority: Priority) -> Result<MutexGuard<'_, T>, LedgerError> {
+        let locked = timeout(QUEUE_TIME_MAX, self.lock(priority)).await;
+        locked.map_err(|_| {
+            LedgerError::new(Cause::NotAdmitted, "earlier transactions on the file take too long")
+        })
     }
 }
 
@@ -63,42 +72,40 @@ impl Ledger {
             Kind::Sqlite { writer, reader } => {
                 self.gate.pass().await.map_err(|why| LedgerError::new(Cause::NotAdmitted, why))?;
 
-                let queue = if job.only_reads() { reader } else { writer };
-                let Ok(mut file) = timeout(QUEUE_TIME_MAX, queue.lock(job.priority())).await else {
-                    return Err(LedgerError::new(
-                        Cause::NotAdmitted,
-                        "earlier transactions on the file take too long",
-                    ));
-                };
-                self.on_sqlite(&mut file, job).await
+                if job.only_reads() {
+                    self.read_from_sqlite(&mut *reader.lock_in_time(job.priority()).await?, job).await
+                } else {
+                    self.write_to_sqlite(writer, job).await
+                }
             }
             Kind::Postgres(pool) => {
                 let begin =
                     if job.needs_snapshot() { "BEGIN ISOLATION LEVEL REPEATABLE READ" } else { "BEGIN" };
                 let deadline = Deadline::default();
                 let work = async {
-                    self.on_postgres(pool, pool.place(job.priority()).await?, begin, job, &deadline).await
+                    self.on_postgres(pool, pool.place(job.priority()).await?, begin.into(), job, &deadline)
+                        .await
                 };
                 deadline.enforce(work).await
             }
         }
     }
 
-    pub(super) async fn on_sqlite<J: Job>(&self, file: &mut File, job: &J) -> Result<J::Output, LedgerError> {
+    pub(super) async fn read_from_sqlite<J: Job>(
+        &self,
+        file: &mut File,
+        job: &J,
+    ) -> Result<J::Output, LedgerError> {
         let check = |file: &File| file.check().map_err(|why| LedgerError::new(Cause::Store, why));
         check(file)?;
 
         let done = async {
-            let begin = if job.only_reads() { "BEGIN" } else { BEGIN_WRITE };
-            let mut transaction = file.connection().await?.begin_with(begin).await?;
-            let mut db = Db { sql: &mut *transaction, seals: &self.seals };
-            let answer = tables::carry_out(&mut db, &self.witness, job).await?;
-            let counted = if job.is_counted() { writes::count(&self.position, db.sql).await? } else { None };
+            let mut transaction = file.connection().await?.begin().await?;
+            let mut pipeline = Pipeline::new(&mut *transaction, Vec::new());
+            let mut db = Db { sql: &mut pipeline, seals: &self.seals };
+            let answer = tables::carry_out(&mut db, &self.witness, job, None).await?;
 
             transaction.commit().await?;
-            if let Some((slot, writes)) = counted {
-                slot.committed(writes);
-            }
             file.check_content().await?;
             Done::Ok(answer)
         };
@@ -123,6 +130,8 @@ impl Ledger {
     ) -> Result<<Handle<'a> as Job>::Output, LedgerError> {
         let request = job.request;
         let began = Instant::now();
+        let clock_reading = clock::reading::<PgConnection>();
+        let opening = Opening { begin: BEGIN_IMPATIENT, first: Some(&clock_reading) };
 
         loop {
             job.locked = self.locked.wait(pool, &self.gate, request).await?;
@@ -142,7 +151,7 @@ impl Ledger {
                 continue;
             }
 
-            let mut done = self.on_postgres(pool, place, BEGIN_IMPATIENT, &job, deadline).await;
+            let mut done = self.on_postgres(pool, place, opening, &job, deadline).await;
             deadline.transaction_ended();
             if is_lock_timeout(&done) {
                 done = self
@@ -163,26 +172,33 @@ impl Ledger {
         &self,
         pool: &'a Pool,
         mut place: Place<'a>,
-        begin: &str,
+        opening: Opening<'_>,
         job: &J,
         deadline: &Deadline,
     ) -> Result<J::Output, LedgerError> {
         let mut tries = 1;
 
         loop {
-            let mut transaction = place.begin_verified(&self.gate, begin).await?;
+            let mut transaction = place.begin_verified(&self.gate, opening).await?;
             deadline.transaction_began();
-            let mut is_counting = false;
+            let mut has_count_failed = false;
             let work = async {
+                let clock_rows = transaction.first_rows()?;
                 if !job.only_reads() {
                     transaction.prepare_to_write().await?;
                 }
 
-                let mut db = Db { sql: transaction.sql(), seals: &self.seals };
-                let answer = tables::carry_out(&mut db, &self.witness, job).await?;
+                let mut pipeline = transaction.pipeline();
+                let mut db = Db { sql: &mut pipeline, seals: &self.seals };
+                let answer = tables::carry_out(&mut db, &self.witness, job, clock_rows).await?;
 
-                is_counting = job.is_counted();
-                let counted = if is_counting { writes::count(&self.position, db.sql).await? } else { None };
+                // The count is the last statement of a round trip, which also has the job's last writes.
+                let counted =
+                    if job.is_counted() { writes::count(&self.position, db.sql).await } else { Ok(None) };
+                let progress = pipeline.progress();
+                has_count_failed = progress.completed + 1 == progress.submitted;
+                let counted = counted?;
+                pipeline.flush().await?;
 
                 if job.only_reads() && J::shows_outcome(&answer) {
                     transaction.replicate_reads().await?;
@@ -214,7 +230,7 @@ impl Ledger {
                 if is_read_only { tries == 1 } else { tries < TRIES_MAX && is_in_the_way(&why) };
             if !is_repeated {
                 let mut why = LedgerError::from(why);
-                if is_counting && why.cause == Cause::LockedRow {
+                if has_count_failed && why.cause == Cause::LockedRow {
                     why.cause = Cause::LockedPosition;
                 }
                 return Err(why);

@@ -13,14 +13,16 @@ use std::time::Duration;
 use firedrill_runtime::{StoreError, refusal};
 use sqlx::migrate::MigrateError;
 use sqlx::postgres::{PgConnectOptions, PgConnection, PgPoolOptions};
-use sqlx::{AssertSqlSafe, Connection as _, Executor as _, Row as _};
+use sqlx::{AssertSqlSafe, ConnectOptions as _, Connection as _, Executor as _, Row as _};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 
+use super::batch::{Prepared, run_commands};
 use super::confirm::confirmed;
 use crate::database_url;
 use crate::store::instance::{Instance, fingerprint};
 use crate::store::of_another_version;
+use crate::store::sql::{Batching, Rows, Statement, read};
 
 /// How long to wait for a connection.
 pub(super) const PATIENCE: Duration = Duration::from_secs(5);
@@ -88,9 +90,11 @@ const SET_USER_TIMEOUT: &str = "SELECT set_config('tcp_user_timeout', '10000', f
                                 WHERE current_setting('tcp_user_timeout', true) IS NOT NULL;";
 
 /// Makes commits wait at least for the disks of the primary and its synchronous standbys. Only `remote_apply` waits for more.
-/// Each transaction repeats this, because a session's own value would hide a change of the server's.
-const SET_SYNCHRONOUS_COMMIT: &str = "RESET synchronous_commit; SELECT set_config('synchronous_commit', \
-                                      CASE current_setting('synchronous_commit') WHEN 'remote_apply' THEN 'remote_apply' ELSE 'on' END, false);";
+/// Each transaction repeats this, because a session's own value would hide a change of the server's. It has to follow
+/// [`RESET_SYNCHRONOUS_COMMIT`].
+const SET_SYNCHRONOUS_COMMIT: &str = "set_config('synchronous_commit', \
+                                      CASE current_setting('synchronous_commit') WHEN 'remote_apply' THEN 'remote_apply' ELSE 'on' END, false)";
+const RESET_SYNCHRONOUS_COMMIT: &str = "RESET synchronous_commit;";
 const HAS_STANDBYS: &str = "current_setting('synchronous_standby_names') <> ''";
 
 /// Gives a session a mark that no other has had, and reads it.
@@ -171,8 +175,10 @@ impl fmt::Debug for Options {
 pub(super) fn options(url: &str) -> Result<Options, StoreError> {
     // PgBouncer refuses `extra_float_digits`, and no column holds a float.
     let sqlx = database_url::parse(url)?.application_name(NAME).extra_float_digits(None);
+    // The text of a batch has the values of payments, which do not belong in the log.
+    let sqlx = sqlx.disable_statement_logging();
     let is_ambiguous = database_url::is_ambiguous(url);
-    let set = format!("{SET_USER_TIMEOUT}{SET_SYNCHRONOUS_COMMIT}");
+    let set = format!("{SET_USER_TIMEOUT}{RESET_SYNCHRONOUS_COMMIT} SELECT {SET_SYNCHRONOUS_COMMIT};");
     Ok(Options { sqlx, set, is_ambiguous, sessions: Arc::new(Mutex::new(Sessions::Unknown)) }
         .options(SETTINGS))
 }
@@ -182,7 +188,7 @@ pub(super) fn options(url: &str) -> Result<Options, StoreError> {
 /// sqlx gives prepared statements the same names on every connection. In the session of another one, a name would stand for other
 /// SQL, and a pooler that is switched to transaction mode hands sessions around without ending any connection.
 #[derive(Debug)]
-pub(super) struct Session {
+pub(in crate::store) struct Session {
     pub(super) connection: PgConnection,
     mark: Option<String>,
     /// The answer to [`DATABASE`].
@@ -193,6 +199,25 @@ pub(super) struct Session {
     pub(super) process: i64,
     /// Whether commits waited for synchronous standbys when its latest transaction began.
     pub(super) has_standbys: bool,
+    prepared: Prepared,
+    /// The result of the statement with which its latest transaction began.
+    pub(super) first_rows: Option<Result<Rows, sqlx::Error>>,
+}
+
+impl Batching for Session {
+    type Sql = PgConnection;
+
+    fn sql(&mut self) -> &mut PgConnection {
+        &mut self.connection
+    }
+
+    async fn run_batch(
+        &mut self,
+        statements: Vec<Statement>,
+        replies: &mut Vec<Rows>,
+    ) -> Result<(), sqlx::Error> {
+        self.prepared.run(&mut self.connection, statements, replies).await
+    }
 }
 
 impl Session {
@@ -213,18 +238,51 @@ impl Session {
         if last_text(&mut connection, MARK.to_owned()).await?.is_some_and(|mark| !mark.is_empty()) {
             connection.execute("DISCARD ALL").await?;
         }
-        let mark = last_text(&mut connection, format!("{}{SET_MARK}", options.set)).await?;
+
+        // The checks at both ends of every transaction are planned once. An error in the second skips the COMMIT behind it.
+        let checks = format!(
+            "PREPARE firedrill_begin AS {MARK}, {TABLES}, pg_backend_pid()::BIGINT, {HAS_STANDBYS}, {SET_SYNCHRONOUS_COMMIT}; \
+             PREPARE firedrill_commit (BIGINT) AS SELECT 1 / ({TABLES} = $1)::INT;"
+        );
+        let mark = last_text(&mut connection, format!("{}{checks}{SET_MARK}", options.set)).await?;
         let database = last_text(&mut connection, DATABASE.to_owned()).await?.unwrap_or_default();
-        Ok(Self { connection, mark, database, tables: 0, process: 0, has_standbys: false })
+        Ok(Self {
+            connection,
+            mark,
+            database,
+            tables: 0,
+            process: 0,
+            has_standbys: false,
+            prepared: Prepared::default(),
+            first_rows: None,
+        })
     }
 
     /// Begins a transaction with this statement, unless that is in another session than its own. After a failure it must not be used.
     pub(super) async fn begin(&mut self, begin: &str) -> Result<(), sqlx::Error> {
-        let statements = format!(
-            "{begin}; {SET_SYNCHRONOUS_COMMIT} {MARK}, {TABLES}, pg_backend_pid()::BIGINT, {HAS_STANDBYS}"
-        );
-        let rows = self.connection.fetch_all(AssertSqlSafe(statements)).await?;
-        let row = rows.last().ok_or(sqlx::Error::RowNotFound)?;
+        self.begin_reading(begin, None).await
+    }
+
+    /// Like [`Session::begin`], and then runs `first`, which must only read. Its failure is one of the transaction, not of the session.
+    pub(super) async fn begin_reading(
+        &mut self,
+        begin: &str,
+        first: Option<&Statement>,
+    ) -> Result<(), sqlx::Error> {
+        let mut commands = format!("{begin}; {RESET_SYNCHRONOUS_COMMIT} EXECUTE firedrill_begin;");
+        let own_commands = commands.matches(';').count();
+        self.first_rows = None;
+
+        // Nothing is prepared before the mark is checked, since it would stay behind in a shared session.
+        let reading = first.and_then(|first| self.prepared.command_for(first.clone()));
+        commands.extend(reading.as_deref());
+
+        let mut results = Vec::new();
+        let ended = run_commands(&mut self.connection, commands, &mut results).await;
+        let Some(row) = results.get(own_commands - 1).and_then(|rows| rows.first()) else {
+            let why = ended.err().unwrap_or(sqlx::Error::RowNotFound);
+            return Err(if has_code(&why, &[code::NO_STATEMENT]) { Pooler::Shares.into() } else { why });
+        };
         if row.try_get::<Option<String>, _>(0)? != self.mark {
             return Err(Pooler::Shares.into());
         }
@@ -232,6 +290,19 @@ impl Session {
         self.tables = row.try_get(1)?;
         self.process = row.try_get(2)?;
         self.has_standbys = row.try_get(3)?;
+
+        self.first_rows = match first {
+            None => return ended,
+            Some(_) if reading.is_some() => {
+                Some(ended.and_then(|()| read(results.get(own_commands).ok_or(sqlx::Error::RowNotFound)?)))
+            }
+            Some(first) => {
+                ended?;
+                let mut replies = Vec::new();
+                let ran = self.run_batch(vec![first.clone()], &mut replies).await;
+                Some(ran.map(|()| replies.concat()))
+            }
+        };
         Ok(())
     }
 
@@ -242,8 +313,7 @@ impl Session {
 
     /// Commits, unless the transaction has waited for the locks of a restore, and then gone on with the restored tables.
     pub(super) async fn commit(&mut self) -> Result<(), sqlx::Error> {
-        // An error skips the COMMIT, so the check takes no round trip of its own.
-        let statements = format!("SELECT 1 / ({TABLES} = {})::INT; COMMIT", self.tables);
+        let statements = format!("EXECUTE firedrill_commit ({}); COMMIT", self.tables);
 
         match confirmed(self.connection.execute(AssertSqlSafe(statements))).await {
             Err(sqlx::Error::Database(why)) if why.code().as_deref() == Some(code::DIVISION_BY_ZERO) => {

@@ -21,6 +21,7 @@ use super::commits::Commits;
 use super::connect::{Options, PATIENCE, Session, code, has_code};
 use crate::store::columns::{Done, Failure};
 use crate::store::instance::Instance;
+use crate::store::sql::{Pipeline, Rows, Statement};
 
 /// Older connections are replaced, so that they pick up new settings of their role and database.
 const AGE_MAX: Duration = Duration::from_secs(30 * 60);
@@ -38,6 +39,20 @@ pub(in crate::store) enum Priority {
     Caller,
     /// It never waits behind the queue of callers.
     HealthCheck,
+}
+
+/// How a transaction begins.
+#[derive(Debug, Clone, Copy)]
+pub(in crate::store) struct Opening<'a> {
+    pub(in crate::store) begin: &'a str,
+    /// A statement that goes along with `begin`, and so runs before the instance is verified. It must only read, and lock no row.
+    pub(in crate::store) first: Option<&'a Statement>,
+}
+
+impl<'a> From<&'a str> for Opening<'a> {
+    fn from(begin: &'a str) -> Self {
+        Self { begin, first: None }
+    }
 }
 
 /// A limited number of connections, which are opened when they are needed.
@@ -160,10 +175,14 @@ impl Pool {
     }
 
     /// An idle connection may have ended, or lost its session. Only the failure of a new one is reported.
-    async fn session_in(&self, begin: &str, priority: Priority) -> Result<Pooled, sqlx::Error> {
+    async fn session_in(
+        &self,
+        Opening { begin, first }: Opening<'_>,
+        priority: Priority,
+    ) -> Result<Pooled, sqlx::Error> {
         loop {
             if let Some(mut pooled) = self.idle_connection(priority).await {
-                if pooled.session.begin(begin).await.is_ok() {
+                if pooled.session.begin_reading(begin, first).await.is_ok() {
                     return Ok(pooled);
                 }
                 self.0.options.doubt_sessions().await;
@@ -174,7 +193,7 @@ impl Pool {
             match Session::connect(&self.0.options).await {
                 Ok(mut session) => {
                     self.state().database.clone_from(&session.database);
-                    session.begin(begin).await?;
+                    session.begin_reading(begin, first).await?;
                     return Ok(Pooled::new(session, generation));
                 }
                 Err(why) if is_transient(&why) => self.state().connect_after = Instant::now() + CONNECT_PAUSE,
@@ -243,7 +262,11 @@ fn is_transient(why: &sqlx::Error) -> bool {
 impl<'a> Place<'a> {
     /// Begins a transaction with this statement.
     pub(in crate::store) async fn begin(self, begin: &str) -> Result<Transaction<'a>, sqlx::Error> {
-        let begun = timeout(PATIENCE, self.pool.session_in(begin, self.priority)).await;
+        self.open(begin.into()).await
+    }
+
+    async fn open(self, opening: Opening<'_>) -> Result<Transaction<'a>, sqlx::Error> {
+        let begun = timeout(PATIENCE, self.pool.session_in(opening, self.priority)).await;
         let pooled = begun.map_err(|_| sqlx::Error::PoolTimedOut)??;
         Ok(Transaction { pooled, place: self, is_write: false })
     }
@@ -252,13 +275,13 @@ impl<'a> Place<'a> {
     pub(in crate::store) async fn begin_verified(
         mut self,
         gate: &Gate,
-        begin: &str,
+        opening: Opening<'_>,
     ) -> Done<Transaction<'a>> {
         let Self { pool, priority, .. } = self;
         let since = Instant::now();
 
         loop {
-            let transaction = self.begin(begin).await?;
+            let transaction = self.open(opening).await?;
             if gate.admits(transaction.instance()) {
                 return Ok(transaction);
             }
@@ -282,6 +305,15 @@ pub(in crate::store) struct Transaction<'a> {
 impl Transaction<'_> {
     pub(in crate::store) fn sql(&mut self) -> &mut PgConnection {
         &mut self.pooled.session.connection
+    }
+
+    pub(in crate::store) fn pipeline(&mut self) -> Pipeline<'_, Session> {
+        Pipeline::new(&mut self.pooled.session, Vec::new())
+    }
+
+    /// The rows of [`Opening::first`], if it began with such a statement.
+    pub(in crate::store) fn first_rows(&mut self) -> Result<Option<Rows>, sqlx::Error> {
+        self.pooled.session.first_rows.take().transpose()
     }
 
     pub(in crate::store) fn instance(&self) -> Instance {

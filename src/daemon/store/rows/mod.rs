@@ -27,6 +27,7 @@ use firedrill_core::issuance::window::{Calendar, Window};
 use firedrill_core::issuance::writer::{Batch, Written};
 use firedrill_runtime::node::backend::RowsStatus;
 use firedrill_runtime::{MemoryStore, Store, StoreError, StoreFuture};
+use tokio::sync::OwnedMutexGuard;
 use tokio::time::timeout;
 use tracing::{error, info};
 
@@ -67,6 +68,11 @@ pub(in crate::store) trait Database: fmt::Debug + Send + Sync + 'static {
 
     /// The connection. A new one waits for the end of the last one's transaction.
     fn connection(&mut self) -> impl Future<Output = Result<&mut Self::Connection, sqlx::Error>> + Send;
+
+    /// Waits for other writers of this process, if the database admits one at a time. Hold the result during the transaction.
+    fn turn_to_write(&self) -> impl Future<Output = Option<OwnedMutexGuard<()>>> + Send {
+        async { None }
+    }
 
     /// Begins a transaction with this statement.
     fn begin_with(
@@ -252,6 +258,7 @@ impl<D: Database> Rows<D> {
     /// Writes a batch in one transaction.
     async fn write(&mut self, batch: &Batch) -> Done<()> {
         self.repair().await?;
+        let _turn = self.database.turn_to_write().await;
         let seals = self.database.seals().clone();
         let sql = self.database.begin().await?;
         table::insert(&mut Db { sql, seals: &seals }, &batch.rows).await?;

@@ -1,10 +1,38 @@
-//! Statements to PostgreSQL. Rows go there column by column, so that their number changes no statement.
+//! Statements to PostgreSQL. Lists of rows go there column by column, so that their length changes no statement.
 
 use sqlx::postgres::{PgArguments, PgConnection};
 use sqlx::{Arguments as _, AssertSqlSafe};
 
-use super::{Rows, Sql, Value, arguments, read};
+use super::{Lookup, Rows, Sql, Statement, Value, arguments, read};
 use crate::store::postgres::confirmed;
+
+/// An INSERT of so few rows lists their values, which the server executes faster than it takes arrays apart.
+const LISTED_ROWS_MAX: usize = 2;
+
+/// The value of one `$n`.
+pub(in crate::store) enum Parameter {
+    One(Value),
+    Array(Vec<Value>),
+}
+
+impl Parameter {
+    fn is_text(&self) -> bool {
+        let is_text = |value: &Value| matches!(value, Value::Text(_) | Value::NoText);
+        match self {
+            Self::One(value) => is_text(value),
+            Self::Array(values) => values.iter().any(is_text),
+        }
+    }
+
+    pub(in crate::store) fn type_name(&self) -> &'static str {
+        match (self, self.is_text()) {
+            (Self::One(_), true) => "TEXT",
+            (Self::One(_), false) => "BIGINT",
+            (Self::Array(_), true) => "TEXT[]",
+            (Self::Array(_), false) => "BIGINT[]",
+        }
+    }
+}
 
 impl Sql for PgConnection {
     const IS_SHARED: bool = true;
@@ -34,8 +62,13 @@ impl Sql for PgConnection {
         among: Rows,
         rest: &str,
     ) -> Result<Rows, sqlx::Error> {
-        let (among, arguments) = unnested(among)?;
-        run(self, format!("SELECT {columns} {from} ({among}) {rest}"), arguments).await
+        let (among, arrays) = unnested(among);
+        run(self, format!("SELECT {columns} {from} ({among}) {rest}"), bound(arrays)?).await
+    }
+
+    async fn look_up(&mut self, lookup: Lookup) -> Result<Rows, sqlx::Error> {
+        let (text, arrays) = parameterised(Statement::Lookup(lookup));
+        run(self, text, bound(arrays)?).await
     }
 
     async fn lock(&mut self, tables: &str) -> Result<(), sqlx::Error> {
@@ -47,8 +80,8 @@ impl Sql for PgConnection {
     }
 
     async fn insert(&mut self, into: &str, rows: Rows, or: &str) -> Result<(), sqlx::Error> {
-        let (rows, arguments) = unnested(rows)?;
-        run(self, format!("{into} {rows} {or}"), arguments).await.map(drop)
+        let (rows, arrays) = unnested(rows);
+        run(self, format!("{into} {rows} {or}"), bound(arrays)?).await.map(drop)
     }
 }
 
@@ -56,25 +89,82 @@ async fn run(sql: &mut PgConnection, statement: String, arguments: PgArguments) 
     read(&sqlx::query_with(AssertSqlSafe(statement), arguments).fetch_all(sql).await?)
 }
 
+/// The text of a statement, and its parameters.
+pub(in crate::store) fn parameterised(statement: Statement) -> (String, Vec<Parameter>) {
+    let each = |values: Vec<Value>| values.into_iter().map(Parameter::One).collect();
+
+    match statement {
+        Statement::Plain { text, values } => (text, each(values)),
+        Statement::Select { columns, from, values } => (format!("SELECT {columns} {from}"), each(values)),
+        Statement::Lookup(lookup) => looked_up(lookup),
+        Statement::Insert { into, rows, or } if rows.len() <= LISTED_ROWS_MAX => {
+            let mut numbers = 1..;
+            let listed = rows.iter().map(|row| {
+                let places: Vec<String> = numbers.by_ref().take(row.len()).map(|n| format!("${n}")).collect();
+                format!("({})", places.join(", "))
+            });
+            let listed = listed.collect::<Vec<_>>().join(", ");
+            (format!("{into} VALUES {listed} {or}"), each(rows.into_iter().flatten().collect()))
+        }
+        Statement::Insert { into, rows, or } => {
+            let (rows, arrays) = unnested(rows);
+            (format!("{into} {rows} {or}"), arrays)
+        }
+    }
+}
+
+fn looked_up(Lookup { columns, table, condition, keys, locks }: Lookup) -> (String, Vec<Parameter>) {
+    let arrays = by_column(keys);
+
+    // A subquery hides the length of an array. If the server saw that it is short, it would plan the statement anew each time.
+    let hidden =
+        (1..).zip(&arrays).map(|(number, array)| format!("(SELECT ${number}::{})", array.type_name()));
+    let hidden = hidden.collect::<Vec<_>>().join(", ");
+    let names = (1..=arrays.len()).map(|number| format!("column{number}")).collect::<Vec<_>>().join(", ");
+
+    // OFFSET keeps the planner from turning the loop over the keys into a join.
+    let lock = if locks { PgConnection::LOCK } else { "" };
+    let text = format!(
+        "SELECT found.* FROM unnest({hidden}) AS wanted ({names}), \
+         LATERAL (SELECT {columns} FROM {table} WHERE {condition} OFFSET 0{lock}) AS found"
+    );
+    (text, arrays)
+}
+
 /// A query of these rows, column by column. However many there are, PostgreSQL parses and plans it once.
-fn unnested(rows: Rows) -> Result<(String, PgArguments), sqlx::Error> {
+fn unnested(rows: Rows) -> (String, Vec<Parameter>) {
+    let arrays = by_column(rows);
+    let typed = (1..).zip(&arrays).map(|(number, array)| format!("${number}::{}", array.type_name()));
+    (format!("SELECT * FROM unnest({})", typed.collect::<Vec<_>>().join(", ")), arrays)
+}
+
+fn by_column(rows: Rows) -> Vec<Parameter> {
     let width = rows.first().map_or(0, Vec::len);
     let mut columns = vec![Vec::with_capacity(rows.len()); width];
     for row in rows {
         columns.iter_mut().zip(row).for_each(|(column, value)| column.push(value));
     }
-    let (mut arrays, mut arguments) = (Vec::new(), PgArguments::default());
-    for (number, column) in (1..).zip(columns) {
-        let is_text = column.iter().any(|value| matches!(value, Value::Text(_) | Value::NoText));
-        let added = if is_text {
-            let text = |value| if let Value::Text(text) = value { Some(text) } else { None };
-            arguments.add(column.into_iter().map(text).collect::<Vec<_>>())
-        } else {
-            let number = |value| if let Value::Int(number) = value { Some(number) } else { None };
-            arguments.add(column.into_iter().map(number).collect::<Vec<_>>())
+    columns.into_iter().map(Parameter::Array).collect()
+}
+
+/// Parameters, as sqlx takes them.
+fn bound(parameters: Vec<Parameter>) -> Result<PgArguments, sqlx::Error> {
+    let text = |value| if let Value::Text(text) = value { Some(text) } else { None };
+    let number = |value| if let Value::Int(number) = value { Some(number) } else { None };
+
+    let mut arguments = PgArguments::default();
+    for parameter in parameters {
+        let added = match (parameter.is_text(), parameter) {
+            (true, Parameter::One(value)) => arguments.add(text(value)),
+            (false, Parameter::One(value)) => arguments.add(number(value)),
+            (true, Parameter::Array(values)) => {
+                arguments.add(values.into_iter().map(text).collect::<Vec<_>>())
+            }
+            (false, Parameter::Array(values)) => {
+                arguments.add(values.into_iter().map(number).collect::<Vec<_>>())
+            }
         };
         added.map_err(sqlx::Error::Encode)?;
-        arrays.push(format!("${number}::{}[]", if is_text { "TEXT" } else { "BIGINT" }));
     }
-    Ok((format!("SELECT * FROM unnest({})", arrays.join(", ")), arguments))
+    Ok(arguments)
 }

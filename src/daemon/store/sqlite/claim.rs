@@ -12,8 +12,10 @@
 use std::fs::{File, Metadata, TryLockError};
 use std::io::{self, Read as _};
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use firedrill_runtime::{StoreError, refusal};
+use tokio::sync::Mutex;
 
 use super::stamp::MainFile;
 
@@ -22,6 +24,8 @@ use super::stamp::MainFile;
 pub(super) struct Claim {
     file: Noted,
     pub(super) main: MainFile,
+    /// The queue of this process's connections that want to write.
+    pub(super) turn: Arc<Mutex<()>>,
     lock: Noted,
     /// Held until this is dropped.
     held: File,
@@ -71,7 +75,7 @@ impl Claim {
 
         let main = MainFile::open(&path, beside(&path, "-wal")).map_err(|why| cannot_open(&path, &why))?;
         let file = Noted { path, identity: Identity::of(&found) };
-        Ok(Self { file, main, lock, held })
+        Ok(Self { file, main, turn: Arc::default(), lock, held })
     }
 
     /// The path of the file, without links.

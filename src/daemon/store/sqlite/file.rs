@@ -10,6 +10,8 @@ use firedrill_runtime::{Clock as _, StoreError, SystemClock, refusal};
 use sqlx::Connection as _;
 use sqlx::migrate::MigrateError;
 use sqlx::sqlite::{SqliteConnectOptions, SqliteConnection, SqliteJournalMode, SqliteSynchronous};
+use tokio::sync::OwnedMutexGuard;
+use tokio::time::timeout;
 use tracing::warn;
 
 use super::claim::{Claim, Log, beside};
@@ -40,6 +42,9 @@ const END_TRIES: u32 = 20;
 /// How long to wait before that.
 const END_PAUSE: Duration = Duration::from_millis(25);
 
+/// How long a writer waits for its turn, before it leaves the waiting to SQLite.
+const TURN_PATIENCE: Duration = Duration::from_secs(1);
+
 /// SQLite's result codes, as far as the advice differs.
 pub(super) mod code {
     pub(in super::super) const BUSY: i32 = 5;
@@ -57,6 +62,8 @@ pub struct File {
     connected: Option<(SqliteConnection, Log)>,
     /// A read-only connection never copies the log into the file.
     is_read_only: bool,
+    /// Whether the journal of a savepoint stays in memory. A large one otherwise needs a folder for temporary files.
+    has_savepoints: bool,
     seals: Seals,
     /// Released last, by its last user.
     claim: Arc<Claim>,
@@ -99,8 +106,13 @@ impl File {
     }
 
     async fn claim(path: &Path, seals: Seals) -> Result<(Self, Option<Moved>), StoreError> {
-        let mut file =
-            Self { connected: None, is_read_only: false, seals, claim: Arc::new(Claim::on(path)?) };
+        let mut file = Self {
+            connected: None,
+            is_read_only: false,
+            has_savepoints: false,
+            seals,
+            claim: Arc::new(Claim::on(path)?),
+        };
         file.check_with_log().await?;
 
         let moved = async { Moved::read(file.connection().await?).await }.await;
@@ -181,9 +193,20 @@ impl File {
         Self {
             connected: None,
             is_read_only: false,
+            has_savepoints: false,
             seals: self.seals.clone(),
             claim: Arc::clone(&self.claim),
         }
+    }
+
+    /// Prepares its connections for savepoints.
+    pub(in crate::store) async fn with_savepoints(mut self) -> Self {
+        self.has_savepoints = true;
+        if let Some(connection) = self.connected() {
+            // After a failure, a temporary file serves.
+            let _attempted = sqlx::query("PRAGMA temp_store = MEMORY").execute(connection).await;
+        }
+        self
     }
 
     /// Its path, without links.
@@ -215,7 +238,8 @@ impl File {
                     .journal_mode(SqliteJournalMode::Wal)
                     .synchronous(SqliteSynchronous::Full)
                     // On macOS, fsync leaves data in the drive's cache. Other systems ignore this.
-                    .pragma("fullfsync", "ON");
+                    .pragma("fullfsync", "ON")
+                    .pragma("temp_store", if self.has_savepoints { "MEMORY" } else { "DEFAULT" });
                 let mut connection = SqliteConnection::connect_with(&options).await?;
                 // The log exists once something was read.
                 sqlx::query("SELECT count(*) FROM sqlite_master").execute(&mut connection).await?;
@@ -223,6 +247,18 @@ impl File {
             }
         };
         Ok(&mut self.connected.insert(connected).0)
+    }
+
+    /// The connection, if it is open. Unlike [`File::connection`], this checks nothing, and never begins another one.
+    pub(in crate::store) fn connected(&mut self) -> Option<&mut SqliteConnection> {
+        self.connected.as_mut().map(|(connection, _)| connection)
+    }
+
+    /// Waits for the other writers of this process. Hold the result during the transaction.
+    ///
+    /// SQLite polls for its lock, so a writer that is never idle would starve another one.
+    pub(in crate::store) async fn turn_to_write(&self) -> Option<OwnedMutexGuard<()>> {
+        timeout(TURN_PATIENCE, Arc::clone(&self.claim.turn).lock_owned()).await.ok()
     }
 
     /// Fails if a copy has overwritten the file or its log. Call it after a commit too, so that the loss of that commit is noticed.
@@ -249,6 +285,13 @@ impl File {
             && let Err(why) = connection.close().await
         {
             warn!(file = %self.path().display(), %why, "the file was not closed cleanly; its log stays");
+        }
+    }
+
+    /// Like [`File::disconnect`], but does not wait until the connection is closed.
+    pub(in crate::store) fn abandon(&mut self) {
+        if !self.claim.main.is_overwritten() {
+            self.connected = None;
         }
     }
 

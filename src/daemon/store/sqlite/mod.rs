@@ -23,6 +23,7 @@ use firedrill_core::issuance::window::Calendar;
 use firedrill_runtime::StoreError;
 use sqlx::Row as _;
 use sqlx::sqlite::SqliteConnection;
+use tokio::sync::OwnedMutexGuard;
 
 pub(super) use self::claim::refuse_orphaned_wal;
 pub(super) use self::file::File;
@@ -75,6 +76,10 @@ impl Database for File {
 
     async fn connection(&mut self) -> Result<&mut SqliteConnection, sqlx::Error> {
         Self::connection(self).await
+    }
+
+    async fn turn_to_write(&self) -> Option<OwnedMutexGuard<()>> {
+        Self::turn_to_write(self).await
     }
 
     async fn disconnect(&mut self) {

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod clock;
+mod groups;
 mod keys;
 mod races;
 mod reads;
@@ -11,6 +12,7 @@ mod repair;
 mod restore;
 mod seal;
 mod settings;
+mod trips;
 mod upgrade;
 
 use std::path::Path;

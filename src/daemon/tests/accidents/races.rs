@@ -86,6 +86,34 @@ async fn a_retry_that_the_first_attempt_overtakes_is_answered_as_a_retry() {
 
 #[tier::needs(postgres)]
 #[tokio::test]
+async fn a_retry_that_waits_for_the_locks_of_the_first_attempt_finds_its_key() {
+    let node = Node::on(Backend::Postgres, "race_locks").await;
+    let ledger = node.ledger().await;
+    let mut backdoor = node.backdoor().await;
+    let withdrawal = || transfer(&ledger, "out", "wallet:ann", "external:bank", 5);
+
+    transfer(&ledger, "in", "external:bank", "wallet:ann", 5).await;
+    for table in ["postings", "accounts", "lines"] {
+        backdoor.write(&format!("CREATE TABLE earlier_{table} AS TABLE {table}")).await;
+    }
+    withdrawal().await;
+    take_back(&node, &["postings", "accounts", "lines"]).await;
+    for table in ["postings", "accounts", "lines"] {
+        assert!(backdoor.write(&format!("INSERT INTO {table} TABLE earlier_{table}")).await > 0);
+    }
+
+    let first_attempt = "UPDATE accounts SET (minor, lines, line_ms, seal) = \
+        (SELECT minor, lines, line_ms, seal FROM later_accounts WHERE account = accounts.account); \
+        INSERT INTO postings TABLE later_postings EXCEPT TABLE earlier_postings; \
+        INSERT INTO lines TABLE later_lines EXCEPT TABLE earlier_lines";
+
+    // A retry that had missed the key would try to store a refusal. This keeps it from starting again and hiding that.
+    backdoor.write("ALTER TABLE postings ADD CHECK (refused = 0)").await;
+    assert_eq!(overtaken(&node, first_attempt, withdrawal()).await, Answer::Post(Post::Already));
+}
+
+#[tier::needs(postgres)]
+#[tokio::test]
 async fn a_movement_that_is_rejected_while_its_result_is_read_is_not_reported_as_posted() {
     let node = Node::on(Backend::Postgres, "race_result").await;
     let ledger = node.ledger().await;
