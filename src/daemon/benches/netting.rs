@@ -10,6 +10,7 @@
 //!   request.
 //!
 //! A second table compares `http` with the same batches through the typed API of an embedded node, and through a node that forwards them.
+//! A third has the [`cost`] of single payments. The argument `cost` selects only that one.
 //!
 //! Every commit is synced. PostgreSQL is the one that
 //! `FIREDRILL_TEST_POSTGRES` names, and is skipped without it: `.ci/postgres cargo bench -p firedrill-daemon`. The
@@ -17,6 +18,8 @@
 
 #![allow(clippy::unwrap_used, reason = "a bench may panic")]
 
+#[path = "netting/cost.rs"]
+mod cost;
 #[expect(dead_code, reason = "the tests use the rest")]
 #[path = "../tests/support/mod.rs"]
 mod support;
@@ -415,13 +418,17 @@ impl Client {
     /// Records movements, which are all accepted.
     async fn record(&mut self, writer: u64, turns: std::ops::Range<u64>) {
         let movements: Vec<Movement> = turns.clone().map(|turn| movement(writer, turn)).collect();
-        let body = serde_json::to_string(&movements).unwrap();
-        let head = format!(
-            "POST {} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {}\r\n\r\n",
-            self.path,
-            body.len()
-        );
-        self.stream.get_mut().write_all((head + &body).as_bytes()).await.unwrap();
+        let path = self.path.clone();
+        let answer = self.post(&path, &serde_json::to_string(&movements).unwrap()).await;
+        let accepted = answer.matches("\"seq\":").count() as u64;
+        assert_eq!(accepted, turns.end - turns.start, "{answer}");
+    }
+
+    /// Returns the body of the answer, which is a success.
+    async fn post(&mut self, path: &str, body: &str) -> String {
+        let head =
+            format!("POST {path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {}\r\n\r\n", body.len());
+        self.stream.get_mut().write_all((head + body).as_bytes()).await.unwrap();
         let (mut line, mut length) = (String::new(), 0);
         while line != "\r\n" {
             line.clear();
@@ -433,14 +440,18 @@ impl Client {
         let mut answer = vec![0; length];
         self.stream.read_exact(&mut answer).await.unwrap();
         let answer = String::from_utf8(answer).unwrap();
-        let accepted = answer.matches("\"seq\":").count() as u64;
-        assert_eq!(accepted, turns.end - turns.start, "{answer}");
+        assert!(!answer.contains("\"code\""), "{answer}");
+        answer
     }
 }
 
 fn main() {
-    let mut criterion = Criterion::default().without_plots().configure_from_args();
     let runtime = Runtime::new().unwrap();
+    if std::env::args().any(|argument| argument == "cost") {
+        return cost::tell(&runtime);
+    }
+
+    let mut criterion = Criterion::default().without_plots().configure_from_args();
     let mut table = Vec::new();
     for kind in Kind::ALL {
         for writers in WRITERS {
@@ -451,6 +462,9 @@ fn main() {
     }
     criterion.final_summary();
     tell(&runtime, &table);
+    if cfg!(target_os = "linux") {
+        cost::tell(&runtime);
+    }
 }
 
 #[expect(clippy::print_stdout, reason = "the table is what the bench is run for")]
