@@ -22,6 +22,7 @@ mod look;
 mod machine;
 mod points;
 mod pool;
+mod procedures;
 mod ready_made;
 mod resumes;
 mod secrets;

@@ -1,6 +1,6 @@
 //! The shell commands of one node, and the processes of a driver.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::rc::Rc;
 
 use firedrill::orchestrator::{Ending, NodeReport, Task};
@@ -31,6 +31,8 @@ pub(super) struct Command {
     pub(super) timeout: Duration,
     /// The step that has an effect if it succeeds, or fails the drill.
     pub(super) step: Option<FaultId>,
+    /// Whether it waits until the host's earlier procedures have ended.
+    pub(super) is_procedure: bool,
 }
 
 impl Command {
@@ -44,6 +46,7 @@ impl Command {
             delay: Duration::ZERO,
             timeout,
             step: None,
+            is_procedure: false,
         }
     }
 }
@@ -96,6 +99,8 @@ struct Driver {
 pub(super) struct Commands {
     waiting: Vec<(Instant, Command)>,
     running: BTreeMap<JobId, Running>,
+    /// The procedures behind the one that waits or runs.
+    queued: VecDeque<Command>,
     drivers: BTreeMap<JobId, Driver>,
 }
 
@@ -130,7 +135,11 @@ fn start(
 
 impl Commands {
     pub(super) fn add(&mut self, command: Command, now: Instant) {
-        self.waiting.push((now.after(command.delay), command));
+        if command.is_procedure && self.all().any(|earlier| earlier.is_procedure) {
+            self.queued.push_back(command);
+        } else {
+            self.waiting.push((now.after(command.delay), command));
+        }
     }
 
     /// Those that wait or run.
@@ -139,6 +148,7 @@ impl Commands {
             .iter()
             .map(|(_, command)| command)
             .chain(self.running.values().map(|running| &running.command))
+            .chain(&self.queued)
     }
 
     pub(super) fn is_running(&self, task: Task) -> bool {
@@ -240,6 +250,10 @@ impl Commands {
             ));
         }
         let Running { command, deadline, printed, output } = self.running.remove(&job)?;
+        if command.is_procedure {
+            self.waiting.extend(self.queued.pop_front().map(|next| (now, next)));
+        }
+
         let how = match deadline {
             Some(_) => end.to_string(),
             None => format!("does not end within {}", firedrill::say::time(command.timeout)),

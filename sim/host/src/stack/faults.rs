@@ -195,6 +195,11 @@ pub(super) const VERBS: &[Verb] = &[
                 Kind::DURATION,
                 "The time after which the command is killed and counts as failed [default: 1min].",
             ),
+            key(
+                "procedure",
+                Kind::TEXT,
+                "Names the command as a procedure. It waits until the host's earlier procedures have ended.",
+            ),
         ],
         words: "run on {on}: {command}",
         example: "run = { on = \"b\", command = \"pg_ctl promote\" }",
@@ -246,11 +251,9 @@ impl Order {
             "run" => {
                 let (task, timeout) =
                     (Task::Step { may_fail: args.truth("may_fail") }, args.duration("timeout"));
-                Self::Run(Command::new(
-                    task,
-                    args.text("command").unwrap_or_default(),
-                    timeout.unwrap_or(TIMEOUT),
-                ))
+                let text = args.text("command").unwrap_or_default();
+                let command = Command::new(task, text, timeout.unwrap_or(TIMEOUT));
+                Self::Run(Command { is_procedure: args.text("procedure").is_some(), ..command })
             }
             other => unreachable!("{other} is not in the table"),
         }

@@ -179,9 +179,13 @@ impl<S: Driver> RandomDrills<S> {
         let acted: Vec<_> = record.firings.iter().filter(|firing| firing.acted).copied().collect();
         // A step that only ends a fault, such as `heal`, may meet a message that the fault itself never met.
         let has_struck = acted.iter().any(|firing| Faults::is_fault(verb(firing)));
-        if !has_struck && has_run_through {
+        let is_procedure =
+            |firing: &crate::model::record::Firing| drill.steps[firing.step.0].action.procedure().is_some();
+        let has_performed = acted.iter().any(is_procedure);
+        if !has_struck && !has_performed && has_run_through {
             record.basis.miss_faults();
         } else if let Some(work) = record.work
+            && (has_struck || !has_performed)
             && record.violation.is_none()
             && !record.is_abandoned
             && !drill.off.contains_key(MEETS_WORK.name)
@@ -194,8 +198,14 @@ impl<S: Driver> RandomDrills<S> {
         }
 
         let attempt = drill.purpose.as_ref().and_then(|purpose| {
-            let cell = self.survival.position(&purpose.service, purpose.situation)?;
-            let has_struck = acted.iter().any(|firing| verb(firing) == purpose.verb);
+            let cell = self.survival.position(&purpose.service, &purpose.situation)?;
+            let has_struck = if purpose.is_procedure {
+                has_performed
+            } else {
+                acted.iter().any(|firing| verb(firing) == purpose.verb)
+            };
+            // A failure can come before the procedure that caused it has ended.
+            let may_be_cause = has_struck || record.firings.iter().any(is_procedure);
             let has_given_up = record
                 .exits
                 .iter()
@@ -214,7 +224,8 @@ impl<S: Driver> RandomDrills<S> {
             let power_loss_cell = self.survival.position(&purpose.service, POWER_LOSS);
             Some(Attempt {
                 cell,
-                needed_cell: has_struck.then_some(cell),
+                needed_cell: may_be_cause.then_some(cell),
+                is_procedure: purpose.is_procedure,
                 power_loss_cell: power_loss_cell.filter(|_| purpose.adds_power_loss),
                 has_struck,
                 points: acted.iter().filter_map(point_of).collect(),

@@ -325,8 +325,9 @@ fn with_needed_cell<D: Draws>(draws: &D, drill: &D::Drill, mut tested: Tested, s
     };
     let all = draws.open(drill.clone()).0.faults();
     let all_but_power_loss = FaultSet(all.0.iter().filter(|class| class.verb != "kill").cloned().collect());
+    let own = if attempt.is_procedure { all.procedures() } else { all.clone() };
 
-    if fails_without(&all) {
+    if fails_without(&own) {
         attempt.needed_cell = None;
     } else if attempt.power_loss_cell.is_some()
         && all != all_but_power_loss

@@ -352,7 +352,7 @@ impl Survival {
     ) -> Self {
         let cell = |(pair, point_names): (&Pair, Vec<String>)| Cell {
             service: pair.service.clone(),
-            situation: pair.situation().to_owned(),
+            situation: pair.situation(),
             counts: Counts::default(),
             points: Some(pair.points).filter(|points| *points > 0),
             tried_points: BTreeSet::new(),

@@ -84,6 +84,8 @@ pub(crate) struct Attempt {
     pub(crate) needed_cell: Option<usize>,
     /// The cell of the power loss that follows the fault of the situation, if one does.
     pub(crate) power_loss_cell: Option<usize>,
+    /// Whether the cell is that of a procedure, whose drills may also have faults.
+    pub(crate) is_procedure: bool,
     /// Whether the fault of the situation had an effect.
     pub(crate) has_struck: bool,
     /// The positions of the points at which it had one.

@@ -112,10 +112,18 @@ impl Action {
         }
     }
 
-    /// The keys that shrinking may remove or lower. Without `may_fail`, or with another `timeout`, a command would demand more of
-    /// the system, and its finding could stay red after the fix.
+    /// The keys that shrinking may remove or lower. Without `may_fail` or `procedure`, or with another `timeout`, a command would demand
+    /// more of the system, and its finding could stay red after the fix.
     pub(crate) fn shrinkable_keys(&self) -> impl Iterator<Item = &'static Key> {
-        self.verb.keys.iter().filter(|key| !(self.is("run") && matches!(key.name, "may_fail" | "timeout")))
+        self.verb
+            .keys
+            .iter()
+            .filter(|key| !(self.is("run") && matches!(key.name, "may_fail" | "timeout" | "procedure")))
+    }
+
+    /// The name of the procedure that it runs, if it runs one.
+    pub(crate) fn procedure(&self) -> Option<&str> {
+        if self.is("run") { self.args.text("procedure") } else { None }
     }
 
     /// What does less to the same hosts: by a milder verb, or with fewer values.

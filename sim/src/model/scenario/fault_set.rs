@@ -13,12 +13,14 @@ use crate::model::ordering::Gather;
 /// The keys of `restart` that are faults of their own, and the names of those.
 const RESTART_KEYS: [(&str, &str); 2] = [("wall", "clock_step"), ("lose_disk", LOSE_DISK)];
 pub(super) const LOSE_DISK: &str = "lose_disk";
+/// Takes the place of the verb in the class of a procedure.
+pub(super) const PROCEDURE: &str = "procedure";
 
 /// One kind of fault on one kind of host, such as `kill db`.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(crate) struct FaultClass {
     pub(crate) verb: String,
-    /// A service. Empty if all hosts are alike, or if any will do.
+    /// A service, or the name of a procedure. Empty if all hosts are alike, or if any will do.
     pub(crate) target: String,
 }
 
@@ -55,6 +57,11 @@ impl FaultSet {
     /// Whether it has no fault.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
+    }
+
+    /// Only its procedures.
+    pub(crate) fn procedures(&self) -> Self {
+        Self(self.0.iter().filter(|class| class.verb == PROCEDURE).cloned().collect())
     }
 
     /// Whether `other` has each of these faults.
@@ -107,7 +114,8 @@ impl<E> Classifier<'_, E> {
     pub fn faults(&self, steps: &[Step<E>]) -> FaultSet {
         let mut faults = BTreeSet::new();
         for (step, ended) in steps.iter().zip(outages_ended(steps, &self.supervised)) {
-            if ended.is_none() && (self.is_fault)(step.action.verb.name) {
+            let is_fault = ended.is_none() && (self.is_fault)(step.action.verb.name);
+            if is_fault || step.action.procedure().is_some() {
                 faults.extend(self.classes(step.action.verb.name, step));
             }
             for (_, verb) in restart_keys(step) {
@@ -150,6 +158,10 @@ impl<E> Classifier<'_, E> {
     }
 
     fn classes(&self, verb: &str, step: &Step<E>) -> Vec<FaultClass> {
+        if let Some(name) = step.action.procedure() {
+            return vec![FaultClass::new(PROCEDURE, name)];
+        }
+
         // A link between one host and all others is a fault of that host.
         let has_named_end = step.action.args.targets().any(|target| *target != Target::ALL);
         let targets = step.action.args.targets().filter(|target| !has_named_end || **target != Target::ALL);

@@ -1,6 +1,6 @@
 //! `known`: the failures that a campaign or a finding passes over.
 
-use super::fault_set::{FaultSet, LOSE_DISK};
+use super::fault_set::{FaultSet, LOSE_DISK, PROCEDURE};
 use super::stack::{FaultVerb, Faults};
 use crate::model::file::{Problems, Span, suggestion};
 
@@ -42,14 +42,17 @@ impl KnownFailure {
         problems: &mut Problems,
     ) {
         let common = || Faults::known().filter(|name| Faults::is_fault(name));
-        let verbs = || common().chain(own_faults.iter().map(|fault| fault.name)).chain([LOSE_DISK]);
+        let verbs =
+            || common().chain(own_faults.iter().map(|fault| fault.name)).chain([LOSE_DISK, PROCEDURE]);
 
         for class in self.needs.iter().flat_map(|needs| &needs.0) {
             if verbs().all(|verb| verb != class.verb) {
                 problems
                     .add(span, format!("unknown fault `{}`", class.verb), "after `after`")
                     .help(suggestion(&class.verb, verbs, "the faults"));
-            } else if !class.target.is_empty() && !hosts.iter().any(|host| is_of_service(host, &class.target))
+            } else if class.verb != PROCEDURE
+                && !class.target.is_empty()
+                && !hosts.iter().any(|host| is_of_service(host, &class.target))
             {
                 problems
                     .add(span, format!("unknown service `{}`", class.target), "after `after`")

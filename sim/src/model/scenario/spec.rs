@@ -84,9 +84,11 @@ pub struct DrillSpec {
 #[derive(Debug, Clone)]
 pub(crate) struct Purpose {
     pub(crate) service: String,
-    pub(crate) situation: &'static str,
+    pub(crate) situation: String,
     /// The situation has come about if a step with this verb had an effect.
     pub(crate) verb: &'static str,
+    /// Whether a procedure takes the place of the fault.
+    pub(crate) is_procedure: bool,
     /// Whether the file has not asked for the situation, so that its failure is only reported.
     pub(crate) is_optional: bool,
     /// Whether hosts stay down on purpose.

@@ -66,6 +66,13 @@ impl<'a> Rota<'a> {
     /// The controls that the cell of a pair depends on. At least one of each list has to be noticed.
     pub(crate) fn controls(self, pair: &Pair) -> Vec<Vec<Control>> {
         let groups = self.groups();
+        // Nobody knows which service a procedure acts on.
+        if pair.procedure.is_some() {
+            let holders = groups.iter().filter(|group| self.holds_data(group, &groups));
+            let losses: Vec<Control> = holders.map(|group| group.control(Harm::DataLoss)).collect();
+            return if losses.is_empty() { Vec::new() } else { vec![losses] };
+        }
+
         let Some(own) = groups.iter().find(|group| group.name == pair.service) else { return Vec::new() };
         let mut lists = Vec::new();
 

@@ -34,6 +34,7 @@ mod drill;
 mod gaps;
 mod points;
 mod possible;
+mod procedures;
 mod programs;
 mod recovery;
 mod rota;

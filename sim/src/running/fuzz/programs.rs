@@ -1,4 +1,4 @@
-//! The random drill of a seed for programs: one situation of the [rota](super::rota), or a mix of faults.
+//! The random drill of a seed for programs: one situation or procedure of the [rota](super::rota), or a mix of faults.
 
 use std::time::Duration;
 
@@ -7,6 +7,7 @@ use firedrill_world::Seed;
 use super::ageing::{AFTER_RARE_CALL, AgedTurn};
 use super::aimed::{self, Aim, Episode};
 use super::draw::{Draw, calm_ms, in_order};
+use super::procedures::{self, Company, Runbook};
 use super::rota::{Pair, Rota};
 use super::schedule::{Priority, Schedule};
 use super::settings::HostSettings;
@@ -49,6 +50,22 @@ pub(super) fn add_steps(
         return add_strikes(drill, pair, strikes);
     }
 
+    let procedure = in_turn.and_then(|pair| pair.procedure.as_ref());
+    let company = Company::of_turn(number);
+    if let Some(procedure) = procedure {
+        // No single cell can answer for a sequence of procedures, so that counts as a mixed drill.
+        if company != Company::OtherProcedures {
+            drill.purpose = in_turn.map(Pair::purpose);
+        }
+        if company != Company::Faults {
+            let mut runbook = Runbook::of(drill, words).expect("the file has this procedure");
+            drill.steps = runbook.without_faults(procedure, company, drill.time_limit);
+            return procedures::end_early(drill);
+        }
+    }
+    // The faults around a procedure are those of a mixed drill.
+    let in_turn = in_turn.filter(|pair| pair.procedure.is_none());
+
     let strikes_boot = match in_turn {
         Some(pair) => pair.situation.course == Course::FirstStart,
         None => survey.is_some() && aimed::strikes_boot(drill),
@@ -64,8 +81,12 @@ pub(super) fn add_steps(
     let mut aim =
         Aim::new(&draw, drill, drill.stack.as_ref(), (survey.unwrap_or(&nothing_seen), tuning), calm);
     let Some(pair) = in_turn else {
-        let asked_for: Vec<Pair> = pairs.into_iter().filter(|pair| !pair.is_optional).collect();
-        let episodes = mixed(&mut aim, &asked_for, survey.is_some());
+        let asked_for: Vec<&Pair> = pairs.iter().filter(|pair| !pair.is_optional).collect();
+        let mut episodes = mixed(&mut aim, &asked_for, survey.is_some());
+        if let Some(mut runbook) = Runbook::of(drill, words) {
+            let faults: Vec<Duration> = episodes.iter().map(|(begins, _)| *begins).collect();
+            episodes.push(runbook.among(&faults, procedure, calm));
+        }
         drill.steps = aimed::merge(std::mem::take(&mut drill.steps), episodes);
         return;
     };
@@ -114,7 +135,8 @@ impl SeedOrder {
 
         let pair = &self.pairs[turn.pair];
         let age = aged_turn(pair, &self.survey, turn.number).map_or(Duration::ZERO, |aged| aged.moment.at);
-        let rank = if pair.is_optional { u32::MAX } else { pair.situation.rank() };
+        let delay = if pair.procedure.is_some() { Company::of_turn(turn.number).delay() } else { 0 };
+        let rank = if pair.is_optional { u32::MAX } else { pair.situation.rank() + delay };
         Priority { setup, rank, age }
     }
 }
@@ -141,7 +163,7 @@ fn add_unaimed_steps(
 }
 
 /// Some situation, among faults of other kinds.
-fn mixed(aim: &mut Aim<'_>, pairs: &[Pair], is_aimed: bool) -> Vec<Episode> {
+fn mixed(aim: &mut Aim<'_>, pairs: &[&Pair], is_aimed: bool) -> Vec<Episode> {
     let mut episodes = Vec::new();
     if is_aimed {
         let commands = aim
@@ -155,7 +177,7 @@ fn mixed(aim: &mut Aim<'_>, pairs: &[Pair], is_aimed: bool) -> Vec<Episode> {
     let candidates: Vec<_> = pairs
         .iter()
         .filter(|pair| pair.situation.course.mixes())
-        .map(|pair| (pair, aimed::weight(pair.verb)))
+        .map(|pair| (*pair, aimed::weight(pair.verb)))
         .collect();
     if let Some(pair) = aim.draw.weighted(&candidates) {
         let number = aim.draw.between((0, u32::MAX.into()));

@@ -5,13 +5,14 @@ use std::time::Duration;
 use firedrill_world::HostIx;
 
 use super::points::Work;
+use super::procedures::Company;
 use super::schedule::{Pace, Schedule};
 use super::settings::{HostSettings, clients};
-use super::situations::{Concern, Condition, Course, Replicas, SITUATIONS, Situation};
+use super::situations::{Concern, Condition, Course, PROCEDURE, Replicas, SITUATIONS, Situation};
 use super::survey::{Phase, Survey};
 use crate::model::file::Value;
 use crate::model::ordering::OrderByKey;
-use crate::model::scenario::stack::{Section, Service};
+use crate::model::scenario::stack::{Procedure, Section, Service};
 use crate::model::scenario::{Dialect, DrillSpec, FuzzOptions, Operation, Purpose, ServiceCall, Verb};
 
 /// A file with a shorter `time_limit` has its long faults shortened.
@@ -23,6 +24,8 @@ const DEPENDENCY_RESTARTS: u32 = 3;
 pub(crate) struct Pair {
     pub(crate) service: String,
     pub(super) situation: &'static Situation,
+    /// The procedure that takes the place of a fault, if one does.
+    pub(super) procedure: Option<Procedure>,
     pub(super) verb: &'static Verb,
     /// The replicas that may get the fault.
     pub(super) hosts: Vec<HostIx>,
@@ -43,8 +46,12 @@ pub(crate) struct Pair {
 }
 
 impl Pair {
-    pub(crate) const fn situation(&self) -> &'static str {
-        self.situation.name
+    /// The name of its row in the table.
+    pub(crate) fn situation(&self) -> String {
+        match &self.procedure {
+            Some(procedure) => format!("{} {}", self.situation.name, procedure.name),
+            None => self.situation.name.to_owned(),
+        }
     }
 
     pub(super) fn purpose(&self) -> Purpose {
@@ -52,6 +59,7 @@ impl Pair {
             service: self.service.clone(),
             situation: self.situation(),
             verb: self.verb.name,
+            is_procedure: self.procedure.is_some(),
             is_optional: self.is_optional,
             loses_members: self.situation.course.loses_members(),
             is_silence: self.situation.course == Course::Silence,
@@ -84,10 +92,32 @@ impl<'a> Rota<'a> {
     /// All pairs in the order of a report, including those that the file rules out.
     pub(crate) fn pairs(self) -> Vec<Pair> {
         let groups = self.groups();
-        SITUATIONS
+        let of_situations = SITUATIONS
             .iter()
-            .flat_map(|situation| groups.iter().filter_map(move |group| self.pair(situation, group)))
-            .collect()
+            .flat_map(|situation| groups.iter().filter_map(move |group| self.pair(situation, group)));
+        let procedures = self.like.stack.iter().flat_map(|stack| &stack.procedures);
+
+        of_situations.chain(procedures.filter_map(|procedure| self.pair_of_procedure(procedure))).collect()
+    }
+
+    fn pair_of_procedure(self, procedure: &Procedure) -> Option<Pair> {
+        let service = self.like.stack.as_ref()?.service_of(procedure.host)?;
+
+        Some(Pair {
+            service: service.name.clone(),
+            situation: &PROCEDURE,
+            procedure: Some(procedure.clone()),
+            verb: self.words.verb("run")?,
+            hosts: vec![procedure.host],
+            is_of_dependency: false,
+            is_optional: false,
+            volume_sharers: Vec::new(),
+            spared_sharer: None,
+            calls: Vec::new(),
+            points: 0,
+            pace: Pace { strikes: 1, turns: Company::ALL.len() as u64 },
+            obstacle: None,
+        })
     }
 
     /// The pairs that get drills, and the seeds of those.
@@ -258,6 +288,7 @@ impl<'a> Rota<'a> {
         Some(Pair {
             service: group.name.to_owned(),
             situation,
+            procedure: None,
             verb,
             hosts,
             is_of_dependency,

@@ -143,6 +143,8 @@ pub(super) enum Course {
     LoseBusiest,
     /// The same, but that replica stays up.
     LoseOthers,
+    /// No fault, but a [procedure](super::procedures) of the file.
+    Procedure,
 }
 
 impl Course {
@@ -158,7 +160,10 @@ impl Course {
     /// Whether commands and other faults may come in the same drill.
     pub(super) const fn mixes(self) -> bool {
         !self.loses_members()
-            && !matches!(self, Self::WithoutLoad | Self::FirstStart | Self::Silence | Self::Aged)
+            && !matches!(
+                self,
+                Self::WithoutLoad | Self::FirstStart | Self::Silence | Self::Aged | Self::Procedure
+            )
     }
 }
 
@@ -209,6 +214,9 @@ const DISK: Situation = Situation {
 };
 const LOST_MEMBER: Situation =
     Situation { verbs: &["kill"], conditions: &[Condition::Replicated], strikes: 1, ..USUAL };
+
+/// Stands for each procedure of a file. Their rows follow those of the table.
+pub(super) const PROCEDURE: Situation = Situation { name: "procedure", course: Course::Procedure, ..USUAL };
 
 /// In the order of a report.
 pub(super) const SITUATIONS: &[Situation] = &[
@@ -553,6 +561,7 @@ const BY_YIELD: &[&str] = &[
     "long silence",
     POWER_LOSS,
     POWER_LOSS_WHEN_AGED,
+    PROCEDURE.name,
     "lost request",
     "crash",
     "deploy",

@@ -89,7 +89,7 @@ impl<'a> Aim<'a> {
                 Course::WithoutLoad => self.without_load(&mut strike, pair, slot),
                 Course::Silence => self.silence(&mut strike, pair, slot),
                 Course::LoseBusiest | Course::LoseOthers => self.lose_members(&mut strike, pair, slot),
-                Course::Aged => unreachable!("an aged drill has no slots"),
+                Course::Aged | Course::Procedure => unreachable!("such a drill has no slots"),
             }
             strikes.add(strike, slot.mark.position);
         }

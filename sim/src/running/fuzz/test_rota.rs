@@ -106,6 +106,7 @@ impl TestRota<'_> {
         let pair = Pair {
             service: service.to_owned(),
             situation,
+            procedure: None,
             verb,
             is_optional: false,
             hosts,

@@ -126,6 +126,16 @@ pub(super) const COMMAND: &[Key] = &[
     need("run", Kind::TEXT, "A shell command."),
     need("on", Kind::HOST, "The host or role to run on. For a service, one of its hosts is chosen."),
 ];
+pub(super) const PROCEDURE: &[Key] = &[
+    need("name", Kind::ID, "Its name in the table of a campaign, and in findings."),
+    need("run", Kind::TEXT, "A shell command. It has to succeed in drills without faults."),
+    key(
+        "on",
+        Kind::HOST,
+        "The host to run on [default: the first client by name, else the driver, else the first host].",
+    ),
+    key("timeout", Kind::DURATION, "The time after which it is killed and counts as failed [default: 5min]."),
+];
 
 const fn named(kind: &'static Kind) -> Kind {
     Kind::new(Form::Named(kind), "a table", "names and tables")
@@ -173,6 +183,11 @@ pub(crate) const STACK_TOP: &[Key] = &[
         "command",
         Kind::tables(COMMAND),
         "Commands that random drills run at random times, such as a backup.",
+    ),
+    key(
+        "procedure",
+        Kind::tables(PROCEDURE),
+        "What operators do, such as a restore. Random drills try each alone, in sequences, and among faults.",
     ),
 ];
 

@@ -69,6 +69,8 @@ pub struct Stack {
     pub checks: Vec<Check>,
     /// `[[command]]`
     pub(crate) commands: Vec<Offered>,
+    /// `[[procedure]]`
+    pub(crate) procedures: Vec<Procedure>,
     /// Whether the drill waits until all services are ready. Otherwise it begins while they boot.
     pub has_setup: bool,
 
@@ -204,6 +206,15 @@ pub struct Check {
 pub(crate) struct Offered {
     pub(crate) command: String,
     pub(crate) on: super::Target,
+}
+
+/// Something that operators do, such as a restore or a rotation of keys. Random drills give it a cell of its own.
+#[derive(Debug, Clone)]
+pub(crate) struct Procedure {
+    pub(crate) name: String,
+    pub(crate) command: String,
+    pub(crate) host: HostIx,
+    pub(crate) timeout: Duration,
 }
 
 impl Stack {

@@ -5,16 +5,17 @@ use std::time::Duration;
 
 use firedrill_world::HostIx;
 
-use super::keys::{self, CHECK, COMMAND, FAULTS, ROLE, STACK_TOP, START_WITHIN, WAIT_FOR_SETUP};
+use super::keys::{self, CHECK, COMMAND, FAULTS, PROCEDURE, ROLE, STACK_TOP, START_WITHIN, WAIT_FOR_SETUP};
 use super::nodes::{SERVICE_NAME, Surroundings, refuse_misplaced_setup};
-use super::{ANY_OF, Check, Driver, Faults, Offered, Role, RoleProbe, Section, Service, Stack};
+use super::{ANY_OF, Check, Driver, Faults, Offered, Procedure, Role, RoleProbe, Section, Service, Stack};
 use crate::model::file::{
-    Entry, Fields, Kind, Problems, Span, Table, Value, entry_table, id, suggestion, texts,
+    Entry, Fields, Kind, Problems, Span, Table, Value, entry_table, id, suggestion, texts, wrong,
 };
 use crate::model::ordering::OrderByKey;
 use crate::model::scenario::{HOSTS_MAX, SYMBOLS, Target, compose};
 
 const CHECK_EVERY: Duration = Duration::from_secs(1);
+const PROCEDURE_TIMEOUT: Duration = Duration::from_secs(5 * 60);
 
 /// The sections of a stack in a file. `None` if its nodes need no orchestration: there is no section, and no set-up phase.
 pub(crate) fn sections(file: &Table, config: &Table) -> Option<Table> {
@@ -82,6 +83,9 @@ pub(crate) fn read(sections: &Table, file: Surroundings<'_>, problems: &mut Prob
     }
     for (span, table) in top.tables("command", problems) {
         stack.add_command(&Fields::open(table, COMMAND, "a command", span, problems), problems);
+    }
+    for (span, table) in top.tables("procedure", problems) {
+        stack.add_procedure(&Fields::open(table, PROCEDURE, "a procedure", span, problems), problems);
     }
 
     stack.read_faults_of_hosts(file.config_for, problems);
@@ -407,16 +411,51 @@ impl Stack {
         }
         let hosts = match fields.entry("on") {
             Some(on) => self.find(fields.text("on", problems)?, on.node.span, problems),
-            None => {
-                let client = self.services.iter().find(|service| service.section != Section::Service);
-                client.map_or(vec![HostIx(0)], |client| client.hosts.clone())
-            }
+            None => self.default_hosts(),
         };
         let command = fields.text(when, problems)?;
         let every = (when == "always").then(|| fields.period("every", problems).unwrap_or(CHECK_EVERY));
         let check =
             |host| Check { name: name.to_owned(), command: command.to_owned(), host, every, built_in: None };
         self.checks.extend(hosts.into_iter().map(check));
+        Some(())
+    }
+
+    /// Where checks and procedures run unless the file names a host.
+    fn default_hosts(&self) -> Vec<HostIx> {
+        let client = self.services.iter().find(|service| service.section != Section::Service);
+        client.map_or(vec![HostIx(0)], |client| client.hosts.clone())
+    }
+
+    fn add_procedure(&mut self, fields: &Fields<'_>, problems: &mut Problems) -> Option<()> {
+        let name = fields.text("name", problems)?;
+        let name_entry = fields.entry("name")?;
+        if let Err(why) = id(name) {
+            wrong(name_entry, Kind::ID, &why, problems);
+        } else if self.procedures.iter().any(|procedure| procedure.name == name) {
+            problems
+                .add(name_entry.node.span, format!("two procedures are called `{name}`"), "the second")
+                .help("give each procedure a name of its own");
+        }
+
+        let hosts = match fields.entry("on") {
+            Some(on) => self.find(fields.text("on", problems)?, on.node.span, problems),
+            None => self.default_hosts(),
+        };
+        // A host queues only its own procedures, so replicas could run two of them at once.
+        if let Some(on) = fields.entry("on").filter(|_| hosts.len() > 1) {
+            let first = &self.hosts[hosts[0].0].0;
+            problems
+                .add(on.node.span, "a procedure runs on one host", "this service has several replicas")
+                .help(format!("name one of them, such as \"{first}\""));
+        }
+
+        self.procedures.push(Procedure {
+            name: name.to_owned(),
+            command: fields.text("run", problems)?.to_owned(),
+            host: *hosts.first()?,
+            timeout: fields.period("timeout", problems).unwrap_or(PROCEDURE_TIMEOUT),
+        });
         Some(())
     }
 
