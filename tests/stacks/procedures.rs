@@ -24,18 +24,25 @@ fn cell<'a>(report: &'a Value, procedure: &str) -> &'a Value {
 }
 
 fn identities(report: &Value) -> Vec<String> {
-    let causes = report["failures"].as_array().unwrap().iter().flat_map(|failure| failure["causes"].as_array().unwrap());
+    let causes = report["failures"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .flat_map(|failure| failure["causes"].as_array().unwrap());
     causes.map(|cause| cause["found"]["needs"].to_string()).collect()
 }
 
 #[test]
 fn a_host_runs_one_procedure_at_a_time_and_other_commands_at_once() {
     let step = |text: &str, keys: &str| {
-        format!("[[step]]\nat = '1s'\nrun = {{ on = 'operator', command = 'echo {text} begins; sleep 3'{keys} }}\n")
+        format!(
+            "[[step]]\nat = '1s'\nrun = {{ on = 'operator', command = 'echo {text} begins; sleep 3'{keys} }}\n"
+        )
     };
     // Each timeout is shorter than the wait in the queue.
     let queued = ", procedure = 'any', timeout = '4s'";
-    let steps = [step("first", queued), step("second", queued), step("third", queued), step("plain", "")].concat();
+    let steps =
+        [step("first", queued), step("second", queued), step("third", queued), step("plain", "")].concat();
 
     let run = Stack::new(&format!("[service.app]\n{IDLE}\n[client.operator]\n{steps}")).run(0);
 
@@ -44,7 +51,12 @@ fn a_host_runs_one_procedure_at_a_time_and_other_commands_at_once() {
     begun.sort();
     assert_eq!(
         begun,
-        ["1 operator first begins", "1 operator plain begins", "4 operator second begins", "7 operator third begins"]
+        [
+            "1 operator first begins",
+            "1 operator plain begins",
+            "4 operator second begins",
+            "7 operator third begins"
+        ]
     );
 }
 
@@ -67,7 +79,10 @@ fn a_failure_that_needs_two_procedures_is_found_and_can_be_known() {
     let stack = stack(&[("fill", "true"), ("drain", "true")], "! grep -q fill done || ! grep -q drain done");
 
     let report = stack.json("fuzz stack.toml --seeds 0..40", 1);
-    assert_eq!(identities(&report), [r#"[{"target":"drain","verb":"procedure"},{"target":"fill","verb":"procedure"}]"#]);
+    assert_eq!(
+        identities(&report),
+        [r#"[{"target":"drain","verb":"procedure"},{"target":"fill","verb":"procedure"}]"#]
+    );
     assert_eq!(cell(&report, "fill")["failed"], 0);
 
     let known = "\n[fuzz]\nknown = ['check after procedure drain and procedure fill']";
@@ -98,7 +113,8 @@ fn a_procedure_needs_a_name_of_its_own_and_one_host() {
     ];
 
     for (procedures, message) in cases {
-        let (code, _, errors) = Stack::new(&format!("[service.app]\n{IDLE}\nreplicas = 2\n{procedures}")).call("run stack.toml");
+        let (code, _, errors) =
+            Stack::new(&format!("[service.app]\n{IDLE}\nreplicas = 2\n{procedures}")).call("run stack.toml");
         assert_eq!(code, 2, "{errors}");
         assert!(errors.contains(message), "{message:?} is not in {errors}");
     }

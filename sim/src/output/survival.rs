@@ -226,6 +226,10 @@ impl SurvivalTable {
 
             for Row { situation, entries, .. } in &self.rows {
                 let shown = entries.iter().skip(block * per_block).take(per_block);
+                if shown.clone().all(Option::is_none) {
+                    continue;
+                }
+
                 let line: String = shown
                     .map(|entry| {
                         entry

@@ -1,103 +1,121 @@
-"""Clients that notice when the database is replaced by a standby or a copy: `stores.py COMMAND`."""
+"""Backups, restores and SQL, for each kind of store."""
 
 import json
-import os
-import random
-import sys
-import time
-from pathlib import Path
+from typing import Any, Protocol
 
-from books import Payment, send, wait_until_settled
-from cluster import NODES, always, call, request
+import nodes
+from deployment import Deployment
+from hosts import Host, run_here
 
-PURSE = "wallet:purse"
-SHOWN = Path("shown.json")
+Row = dict[str, Any]
 
 
-def pay(payment: Payment) -> None:
-    send(payment)
-    Path(f"{payment.key}.book").write_text(json.dumps([payment]))
+class Store(Protocol):
+    def back_up(self, name: str) -> None:
+        """Takes a backup while the nodes run."""
+
+    def copy_of(self, name: str) -> str | None:
+        """Loads a backup beside the store. Returns the name of its database, on PostgreSQL."""
+
+    def restore(self, name: str) -> None:
+        """Replaces the store with a backup. The nodes are stopped."""
+
+    def select(self, query: str) -> list[Row]: ...
+
+    def execute(self, statement: str) -> None:
+        """The statement may run more than once."""
 
 
-def fill_purse() -> None:
-    pay(Payment("purse-in", None, "external:bank", PURSE, 100))
+def store_of(deployment: Deployment) -> Store:
+    return Postgres(deployment.servers[0], deployment.database) if deployment.database else Sqlite(deployment)
 
 
-def spend_purse() -> None:
-    pay(Payment("purse-out", None, PURSE, "wallet:ann", 100))
+class Sqlite:
+    FILE = "data/firedrill.db"
+    COPY = "backups/copy.db"
+
+    def __init__(self, deployment: Deployment) -> None:
+        self.deployment = deployment
+        self.host = Host(deployment.hosts[0])
+
+    def back_up(self, name: str) -> None:
+        backup = f"backups/{name}.db"
+        if nodes.has_flag(self.deployment, self.host.name, "--backup"):
+            write = nodes.command(self.deployment, self.host.name, f"--backup {backup}")
+        else:
+            write = f"sqlite3 -cmd '.timeout 5000' {self.FILE} \"VACUUM INTO '{backup}'\"; sync {backup} backups"
+        self.host.run(f"rm -f {backup}*; {write}")
+
+    def copy_of(self, name: str) -> None:
+        self.host.run(f"rm -f {self.COPY}*; cp backups/{name}.db {self.COPY}; sync {self.COPY} backups")
+
+    def restore(self, name: str) -> None:
+        replaced = "find data -name 'firedrill.db*' ! -name '*.had-money' ! -name '*.position' -delete"
+        self.host.run(
+            f"rm -f data/restored.db; cp backups/{name}.db data/restored.db; sync data/restored.db;"
+            f"{replaced}; sync data; mv data/restored.db {self.FILE}; sync data"
+        )
+
+    def select(self, query: str) -> list[Row]:
+        rows: list[Row] = json.loads(self._run("-json", query) or "[]")
+        return rows
+
+    def execute(self, statement: str) -> None:
+        self._run("", statement)
+
+    def _run(self, options: str, sql: str) -> str:
+        return self.host.run(f"sqlite3 -bail -cmd '.timeout 5000' {options} {self.FILE} <<'END'\n{sql};\nEND")
 
 
-def spend_again() -> None:
-    """The purse is empty in the original, and still full in the copy."""
-    for node in NODES:
-        payment = Payment(f"purse-{time.time_ns()}", None, PURSE, "wallet:bob", 100)
-        body = {"key": payment.key, "legs": payment.legs}
-        status, answer = request(node, "POST", "/netting/transfers", body, timeout_s=15)
+class Postgres:
+    """The tools run on the operator's host, so dumps outlive a failover."""
 
-        always(status != 200, "money is spent at most once", node=node, answer=answer)
-        always(status in (402, 503), "a second payment gets a refusal", node=node, answer=answer)
+    def __init__(self, server: str, database: str) -> None:
+        self.server = server
+        self.database = database
 
+    def address(self, database: str) -> str:
+        # Without keepalives, a client would wait for ever on a server that has lost power.
+        keepalives = "keepalives_idle=2 keepalives_interval=2 keepalives_count=2 tcp_user_timeout=8000"
+        return f"'host={self.server} user=drill dbname={database} connect_timeout=2 {keepalives}'"
 
-def note_rows() -> None:
-    SHOWN.write_text(json.dumps(call(NODES[0], "/audit")))
+    def psql(self, database: str, sql: str) -> str:
+        return f"psql -qAt -v ON_ERROR_STOP=1 {self.address(database)} <<'END'\n{sql};\nEND\n"
 
+    def create(self, database: str) -> str:
+        drop = f"DROP DATABASE IF EXISTS {database} WITH (FORCE)"
+        return self.psql("postgres", f"{drop}; CREATE DATABASE {database} STRATEGY file_copy")
 
-def kept_rows() -> None:
-    """Runs after a power loss. The sessions of the earlier processes hold their locks for up to 11 s."""
-    shown = json.loads(SHOWN.read_text())
-    deadline = time.monotonic() + 30
+    def load(self, name: str, database: str) -> None:
+        print(f"operator: load the dump {name} into {database}")
+        restore = f"pg_restore --single-transaction --no-owner --dbname {self.address(database)} {name}.dump"
+        run_here(self.create(database) + restore)
 
-    for node in NODES:
-        while (status := request(node, "GET", "/health/ready")[0]) != 200 and time.monotonic() < deadline:
-            time.sleep(1)
-        always(status == 200, "every node starts again", node=node)
+    def back_up(self, name: str) -> None:
+        print(f"operator: dump {self.database}")
+        run_here(f"pg_dump --format=custom --compress=0 --file={name}.dump {self.address(self.database)}")
 
-        kept = call(node, f"/audit?window={shown['digest_to']}")
-        always(shown["rows"] > 0 and kept == shown, "no row is lost", node=node, shown=shown, kept=kept)
+    def copy_of(self, name: str) -> str:
+        self.load(name, "copy")
+        return "copy"
 
+    def restore(self, name: str) -> None:
+        self.load(name, "restored")
+        # A repetition does nothing once the rename has committed.
+        run_here(
+            self.psql(
+                "postgres",
+                "SELECT unnest(ARRAY["
+                f"'DROP DATABASE IF EXISTS {self.database} WITH (FORCE)', "
+                f"'ALTER DATABASE restored RENAME TO {self.database}'"
+                "]) FROM pg_database WHERE datname = 'restored' \\gexec\nSELECT 1",
+            )
+        )
 
-class Follower:
-    """Follows the settled sessions as docs/cluster/netting.md says."""
+    def select(self, query: str) -> list[Row]:
+        output = run_here(self.psql(self.database, f"SELECT coalesce(json_agg(found), '[]') FROM ({query}) found"))
+        rows: list[Row] = json.loads(output)
+        return rows
 
-    def __init__(self) -> None:
-        self.cursor = "0"
-        self.sessions: dict[int, str] = {}
-        self.changes = 0
-
-    def poll(self) -> bool:
-        """Asks one node, and returns whether there is nothing more."""
-        status, answer = request(random.choice(NODES), "GET", f"/netting/settled?cursor={self.cursor}")
-
-        if answer.get("code") == "HISTORY.CHANGED":
-            resume = answer.get("detail", {}).get("resume", 0)
-            self.sessions = {number: session for number, session in self.sessions.items() if number <= resume}
-            self.cursor = str(resume)
-            self.changes += 1
-        elif status == 200:
-            self.sessions.update({one["number"]: one["session"] for one in answer["sessions"]})
-            self.cursor = answer["cursor"]
-
-        return status == 200 and not answer["sessions"]
-
-    def catch_up(self) -> dict[int, str]:
-        while not self.poll():
-            time.sleep(0.5)
-        return self.sessions
-
-
-def follow() -> None:
-    follower = Follower()
-    while not os.path.exists("/run/drill-over"):
-        follower.poll()
-        time.sleep(random.uniform(0.2, 1))
-
-    wait_until_settled()
-    ledger = Follower().catch_up()
-    followed = {number: session for number, session in follower.catch_up().items() if number <= max(ledger)}
-    always(followed == ledger, "a follower agrees with the ledger", followed=followed, ledger=ledger)
-    print(f"followed {len(ledger)} sessions through {follower.changes} changes of the history")
-
-
-if __name__ == "__main__":
-    commands = [fill_purse, spend_purse, spend_again, note_rows, kept_rows, follow]
-    {command.__name__: command for command in commands}[sys.argv[1]]()
+    def execute(self, statement: str) -> None:
+        run_here(self.psql(self.database, statement))

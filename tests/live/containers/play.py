@@ -19,7 +19,7 @@ from typing import Any
 HERE = Path(__file__).resolve().parent
 REPOSITORY = HERE.parents[2]
 SHOP = REPOSITORY / "examples/shop"
-DRILLS = REPOSITORY / "src/daemon/drills"
+DRILLS = REPOSITORY / "src/daemon/drills/issuer"
 PACKAGES = "postgresql,redis-server,gunicorn,python3-psycopg2,gosu,tini"
 NOBODY = 65534
 

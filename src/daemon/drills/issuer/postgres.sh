@@ -1,17 +1,15 @@
 #!/bin/sh
-# A small PostgreSQL in ./data, as durable as by default: `create` or `follow`, then `start`.
+# A small PostgreSQL in ./data, as durable as by default: `create`, then `start`.
 set -eu
 
 case $1 in
 create)
   initdb -D data --no-sync --no-locale --encoding UTF8 --auth trust --wal-segsize 1 >/dev/null
-  printf 'host %s all all trust\n' all replication >>data/pg_hba.conf
+  echo 'host all all all trust' >>data/pg_hba.conf
   cat >>data/postgresql.conf <<END
 listen_addresses = '0.0.0.0'
 unix_socket_directories = ''
 shared_buffers = 4MB
-wal_keep_size = 64MB
-wal_retrieve_retry_interval = 1s
 recovery_init_sync_method = syncfs
 log_checkpoints = off
 autovacuum = off
@@ -19,9 +17,6 @@ autovacuum = off
 restart_after_crash = off
 END
   echo 'CREATE DATABASE firedrill STRATEGY file_copy' | postgres --single -F -D data postgres >/dev/null
-  ;;
-follow)
-  pg_basebackup -D data --no-sync --no-manifest --checkpoint fast --write-recovery-conf
   ;;
 start)
   # A power loss can leave an empty pid file, on which PostgreSQL does not start.

@@ -91,4 +91,4 @@ def takeover() -> None:
 
 
 if __name__ == "__main__":
-    {"watch": watch, "agree": agree, "takeover": takeover}[sys.argv[1]]()
+    {"watch": watch, "takeover": takeover}[sys.argv[1]]()

@@ -1,0 +1,226 @@
+"""The check after every drill: it holds the nodes against the books. `judge.py` has the rules for single payments."""
+
+import json
+from collections import Counter
+from concurrent.futures import ThreadPoolExecutor
+from decimal import Decimal
+from functools import partial
+from itertools import pairwise
+from typing import Any
+
+import books
+import judge
+import nodes
+from api import answer, call
+from assertions import always, guarded, wait_for
+from books import Outcome, Payment
+from deployment import MINT, Deployment
+from feed import FOLLOWED, Follower
+from hosts import Host
+from install import pay_in_every_scope
+from payments import WALLETS, body_of, look_up, outcome_of, path_of, send
+
+ISSUED = "platform:issuance"
+# The nodes run for as long as the audit takes, and that costs more CPU time than its calls do.
+CONCURRENT_CALLS = 8
+
+
+def check_procedures(entries: list[books.Entry]) -> None:
+    procedures = books.of_kind(books.Procedure, entries)
+    ended = {procedure.began_at for procedure in procedures if procedure.ended_at}
+    unfinished = [procedure.name for procedure in procedures if procedure.began_at not in ended]
+    always(not unfinished, "every procedure ends", unfinished=unfinished)
+
+
+def read_archives(deployment: Deployment) -> dict[str, Outcome]:
+    """The outcome of each archived key."""
+    outcomes: dict[str, Outcome] = {}
+    for host in deployment.hosts:
+        for file in Host(host).run("find archive -name '*.jsonl*' ! -name '.*'").split():
+            check = nodes.command(deployment, host, "--check-archive /dev/stdin")
+            checks = [
+                f"gzip -dcf {file} | FIREDRILL_STORE__SECRET={secret} {check}" for secret in deployment.store_secrets
+            ]
+            ran = Host(host).try_to_run(" || ".join(checks))
+            always(ran.code == 0, "an archive file is sound", host=host, file=file, errors=ran.errors[-300:])
+
+            for line in Host(host).run(f"gzip -dcf {file}").splitlines():
+                outcomes |= archived_outcomes(json.loads(line)["record"])
+    return outcomes
+
+
+def archived_outcomes(record: dict[str, Any]) -> dict[str, Outcome]:
+    def outcome(is_posted: bool) -> Outcome:
+        return Outcome.POSTED if is_posted else Outcome.REJECTED
+
+    if session := record.get("session"):
+        return {entry["movement"]["key"]: outcome(entry["outcome"] == "posted") for entry in session["entries"]}
+    if posting := record.get("posting"):
+        return {posting["id"].removeprefix("tx_"): outcome(not posting["refused"])}
+    return {record["refused"]["movement"]["key"]: Outcome.REJECTED}
+
+
+def stored_outcome(deployment: Deployment, payment: Payment) -> Outcome:
+    """What the ledger has under the key of a payment. Repeats the call, so a payment that was missing is there afterwards."""
+    found = look_up(deployment, deployment.hosts[-1], payment)
+    repeated = send(payment).body
+
+    # All sessions are settled, so a movement without an outcome is new.
+    is_new = repeated.get("outcome") == (None if payment.scope else "posted") and "code" not in repeated
+    known = Outcome.MISSING if is_new else outcome_of(repeated)
+    assert known
+
+    # A call that is refused again looks the same as one that is refused for the first time.
+    is_consistent = found in (None, known) or (found, known) == (Outcome.MISSING, Outcome.REJECTED)
+    always(is_consistent, "a lookup agrees with a repeated call", payment=payment, found=found, repeated=repeated)
+    return found or known
+
+
+def check_payments(deployment: Deployment, entries: list[books.Entry]) -> dict[Payment, Outcome]:
+    """Returns the outcome of every payment, after the lost ones have been repeated."""
+    archived = read_archives(deployment)
+    last_ageing = max((index for index, entry in enumerate(entries) if isinstance(entry, books.Ageing)), default=0)
+    old = books.of_kind(Payment, entries[:last_ageing])
+    recent = books.of_kind(Payment, entries[last_ageing:])
+
+    early = [payment.key for payment in recent if payment.key in archived]
+    always(not early, "only old records are archived", keys=early)
+
+    # An old key may have been archived, and must not be sent again.
+    def kept_outcome(payment: Payment) -> Outcome:
+        return archived.get(payment.key) or look_up(deployment, deployment.hosts[0], payment) or Outcome.MISSING
+
+    with ThreadPoolExecutor(CONCURRENT_CALLS) as pool:
+        stored = dict(zip(old, pool.map(kept_outcome, old), strict=True))
+        stored |= zip(recent, pool.map(partial(stored_outcome, deployment), recent), strict=True)
+    judge.check_answers(entries, stored)
+
+    nodes.await_settled(deployment)
+    for payment in recent:
+        if stored[payment] == Outcome.MISSING:
+            stored[payment] = stored_outcome(deployment, payment)
+            always(stored[payment] != Outcome.MISSING, "a repeated payment is stored", payment=payment)
+    return stored
+
+
+def balances(deployment: Deployment, host: str, currency: str) -> dict[str, Any]:
+    accounts = call(deployment, host, "/netting/balances")["balances"]
+    return {account: held[currency] for account, held in accounts.items() if currency in held}
+
+
+def check_balances(deployment: Deployment, outcomes: dict[Payment, Outcome]) -> None:
+    expected: Counter[str] = Counter()
+    for payment, outcome in outcomes.items():
+        if outcome == Outcome.POSTED:
+            expected.update({payment.payer: -payment.minor, payment.payee: payment.minor})
+
+    overdrawn = {account: minor for account, minor in expected.items() if account.startswith("wallet:") and minor < 0}
+    always(not overdrawn, "no wallet spends more than it has", overdrawn=overdrawn)
+
+    for host in deployment.hosts:
+        held = balances(deployment, host, "EUR")
+        excess = Counter({account: balance["minor"] for account, balance in held.items()})
+        excess.subtract(expected)
+        wrong = {account: minor for account, minor in excess.items() if minor}
+        always(not wrong, "every balance is what the books say", host=host, off_by=wrong)
+
+        reserved = {account: balance for account, balance in held.items() if balance["reserved"]}
+        always(not reserved, "nothing stays reserved", host=host, reserved=reserved)
+
+    for account in WALLETS:
+        path = f"/netting/statement?account={account}&currency=EUR&limit=1000"
+        lines = sorted(call(deployment, deployment.hosts[0], path)["lines"], key=lambda line: line["number"])
+        adds_up = all(line["balance"] + later["minor"] == later["balance"] for line, later in pairwise(lines))
+        always(
+            adds_up and lines[-1]["balance"] == expected[account], "a statement leads to the balance", lines=lines[-3:]
+        )
+
+
+def check_refusals(deployment: Deployment, outcomes: dict[Payment, Outcome]) -> None:
+    """None of these calls may change a balance."""
+    host = deployment.hosts[0]
+    transfer = [payment for payment in outcomes if not payment.scope][-1]
+    changed = body_of(Payment(transfer.key, None, transfer.payer, transfer.payee, transfer.minor + 1, None))
+
+    conflict = answer(deployment, host, "POST", path_of(transfer), changed)
+    always(conflict.code == "OP.CONFLICT", "a key is refused for other legs", response=conflict)
+
+    for token, status in [("a-token-that-only-reads", 403), ("a-token-that-nobody-has", 401)]:
+        response = answer(deployment, host, "POST", path_of(transfer), changed | {"key": token}, token)
+        always(response.status == status, "a payment needs a token that allows it", token=token, response=response)
+
+
+def check_feed(deployment: Deployment) -> None:
+    follower, ledger = Follower(**json.loads(FOLLOWED.read_text())), Follower()
+    for one in [ledger, follower]:
+        wait_for("a follower reaches the end of the feed", partial(one.poll, deployment))
+
+    # The follower also has the sessions that were archived since, and any that was settled between the two reads.
+    oldest, newest = ledger.sessions[0][0], ledger.sessions[-1][0]
+    followed = [session for session in follower.sessions if oldest <= session[0] <= newest]
+    differences = [
+        session for session in followed + ledger.sessions if (session in followed) != (session in ledger.sessions)
+    ]
+    always(followed == ledger.sessions, "a follower agrees with the ledger", differences=differences)
+
+
+def check_issuance(deployment: Deployment, entries: list[books.Entry]) -> None:
+    def audits(query: str = "") -> list[Any]:
+        return [call(deployment, host, f"/audit{query}") for host in deployment.hosts]
+
+    credited = balances(deployment, deployment.hosts[0], "MINTED")
+    window = max(audit["digest_to"] or 0 for audit in audits()) + 1
+    wait_for("the nodes issue again", lambda: all((audit["digest_to"] or 0) >= window for audit in audits()), audits)
+
+    query = f"?window={window}"
+    wait_for(
+        "all nodes have the same rows", lambda: len(set(map(json.dumps, audits(query)))) == 1, lambda: audits(query)
+    )
+    audit = audits(query)[0]
+    always(audit["duplicates"] == 0, "no window is issued twice", audit=audit)
+
+    minted = sum(balance["minor"] for account, balance in credited.items() if account.startswith(MINT))
+    debt = credited.get(ISSUED, {}).get("minor", 0)
+    is_backed = minted == -debt <= Decimal(audit["supply"]) * 100
+    always(is_backed, "credits are backed by issued currency", credited=credited, supply=audit["supply"])
+
+    losses = books.of_kind(books.Loss, entries)
+    shown = [
+        one for one in books.of_kind(books.Supply, entries) if not any(loss.covers(one.at, one.at) for loss in losses)
+    ]
+    # Rows that were given up stay part of what nodes remember, until they restart.
+    for one in shown[-1:] if not losses else []:
+        kept = call(deployment, deployment.hosts[0], f"/audit?window={one.window}")
+        always(Decimal(kept["supply"]) >= Decimal(one.supply), "issued currency is kept", shown=one, kept=kept)
+
+
+def check_store(deployment: Deployment) -> None:
+    host = deployment.hosts[0]
+    reconciled = call(deployment, host, "/netting/reconcile", "POST")
+    always(reconciled["adjusted"] == 0, "reconcile leaves a sound ledger alone", answer=reconciled)
+
+    if nodes.has_flag(deployment, host, "--verify"):
+        verified = nodes.try_to_maintain(deployment, host, "--verify")
+        always(verified.code == 0, "the store passes --verify", output=verified.output)
+
+
+def main() -> None:
+    deployment = Deployment.load()
+    nodes.await_service(deployment)
+    pay_in_every_scope()
+    nodes.await_settled(deployment)
+
+    entries = books.read()
+    check_procedures(entries)
+    outcomes = check_payments(deployment, entries)
+    check_refusals(deployment, outcomes)
+    check_balances(deployment, outcomes)
+    check_feed(deployment)
+    check_issuance(deployment, entries)
+    check_store(deployment)
+    judge.check_delays(entries)
+    print(f"{len(outcomes)} payments agree with the books")
+
+
+if __name__ == "__main__":
+    guarded(main)

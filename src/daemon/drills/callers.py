@@ -1,0 +1,173 @@
+"""The program of the callers' host: the load of every drill, and a follower of the settlement feed."""
+
+import fcntl
+import json
+import random
+import threading
+import time
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from functools import partial
+from pathlib import Path
+
+import books
+from api import request
+from assertions import guarded
+from books import Outcome, Payment, Supply
+from deployment import Deployment
+from feed import FOLLOWED, Follower
+from payments import SCOPES, WALLETS, covered, look_up, new_key, new_payment, send, send_batch
+
+CALLERS = 2
+# The operator creates the first file to hold new calls back, and locks the second to wait for those in flight.
+PAUSED = Path("paused")
+IN_FLIGHT = Path("in-flight.lock")
+# It exists while a procedure runs.
+BUSY = Path("busy")
+
+
+@contextmanager
+def paused() -> Iterator[None]:
+    """For the operator: no call is in flight inside of this block."""
+    PAUSED.touch()
+    with IN_FLIGHT.open("a") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
+    PAUSED.unlink()
+
+
+def concurrently(*calls: Callable[[], object]) -> None:
+    threads = [threading.Thread(target=guarded, args=[call]) for call in calls]
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join()
+
+
+def any_scope() -> str | None:
+    return random.choice([*SCOPES, None, None])
+
+
+def new_purse(minor: int) -> Payment:
+    """Fills a wallet of which the callers know the exact balance."""
+    filling = new_payment(None, random.choice(WALLETS), f"wallet:purse-{new_key()}", minor, Outcome.POSTED)
+    send(filling)
+    return filling
+
+
+def spending(filling: Payment, scope: str | None, minor: int) -> Payment:
+    return new_payment(scope, filling.payee, random.choice(WALLETS), minor, None, filling)
+
+
+def pay_and_look_up() -> None:
+    payment = covered(any_scope())
+    send(payment)
+
+    deployment = Deployment.load()
+    look_up(deployment, random.choice(deployment.hosts), payment)
+
+
+def pay_without_money() -> None:
+    send(new_payment(any_scope(), "wallet:empty", random.choice(WALLETS), 5, Outcome.REJECTED))
+
+
+def retry_too_early() -> None:
+    payment = covered(any_scope())
+    concurrently(partial(send, payment), partial(send, payment), partial(send, payment))
+
+
+def race_for_a_purse() -> None:
+    """Four calls compete for the money of two."""
+    filling = new_purse(20)
+    are_transfers = random.random() < 0.5
+    payments = [spending(filling, None if are_transfers else random.choice(SCOPES), 10) for _ in range(4)]
+    concurrently(*(partial(send, payment) for payment in payments))
+
+
+def undercut_a_movement() -> None:
+    """A transfer ignores reservations, so the session of the movement has to be replayed. Lookups race with that."""
+    filling = new_purse(10)
+    movement = spending(filling, random.choice(SCOPES), 10)
+    send(movement)
+    send(spending(filling, None, 10))
+
+    deployment = Deployment.load()
+
+    def settle() -> None:
+        for host in deployment.hosts:
+            if request(deployment, host, "POST", f"/netting/scopes/{movement.scope}/settle").status == 200:
+                return
+
+    def watch() -> None:
+        host = random.choice(deployment.hosts)
+        for _ in range(20):
+            if look_up(deployment, host, movement) != Outcome.ACCEPTED:
+                return
+
+    concurrently(settle, watch, watch)
+
+
+def send_a_batch() -> None:
+    """Its third movement spends what the first has brought, and its last finds nothing left."""
+    scope = random.choice(SCOPES)
+    filling = new_payment(scope, random.choice(WALLETS), f"wallet:purse-{new_key()}", 30, Outcome.POSTED)
+    other = covered(scope)
+    first = new_payment(scope, filling.payee, random.choice(WALLETS), 30, Outcome.POSTED, filling)
+    second = new_payment(scope, filling.payee, random.choice(WALLETS), 1, Outcome.REJECTED, filling)
+    send_batch([filling, other, first, second])
+
+
+def note_supply() -> None:
+    deployment = Deployment.load()
+    audit = request(deployment, random.choice(deployment.hosts), "GET", "/audit")
+    if audit.status == 200 and audit.body["rows"]:
+        books.record(Supply(audit.body["digest_to"], audit.body["supply"], books.now()))
+
+
+# With their weights.
+CALLS = {
+    pay_and_look_up: 8,
+    pay_without_money: 1,
+    retry_too_early: 2,
+    race_for_a_purse: 1,
+    undercut_a_movement: 1,
+    send_a_batch: 2,
+    note_supply: 2,
+}
+
+
+def keep_calling(is_over: threading.Event) -> None:
+    with IN_FLIGHT.open("a") as lock:
+        while not is_over.wait(random.uniform(0, 1.2)):
+            fcntl.flock(lock, fcntl.LOCK_SH)
+            if not PAUSED.exists():
+                (call,) = random.choices(list(CALLS), list(CALLS.values()))
+                call()
+            fcntl.flock(lock, fcntl.LOCK_UN)
+
+
+def keep_following(is_over: threading.Event) -> None:
+    follower = Follower()
+    while not is_over.wait(random.uniform(0.5, 2)):
+        follower.poll(Deployment.load())
+    FOLLOWED.write_text(json.dumps(vars(follower)))
+
+
+def end_with_the_drill(is_over: threading.Event) -> None:
+    # One procedure ends a moment before the next begins, so a single look is not enough.
+    quiet_looks = 0
+    while quiet_looks < 2:
+        time.sleep(0.5)
+        is_quiet = Path("/run/drill-over").exists() and not BUSY.exists()
+        quiet_looks = quiet_looks + 1 if is_quiet else 0
+    is_over.set()
+
+
+def main() -> None:
+    is_over = threading.Event()
+    works = [end_with_the_drill, keep_following, *[keep_calling] * CALLERS]
+    concurrently(*(partial(work, is_over) for work in works))
+
+
+if __name__ == "__main__":
+    main()

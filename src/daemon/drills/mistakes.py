@@ -1,0 +1,148 @@
+"""Mistakes that an operator makes and then undoes. Callers go on meanwhile, so a node that serves the wrong store loses their payments."""
+
+import random
+import time
+from contextlib import nullcontext
+
+import books
+import callers
+import nodes
+import servers
+from api import NO_RESPONSE, request
+from deployment import Deployment
+from hosts import Host
+from payments import body_of, covered, new_key, note, path_of
+from stores import Postgres, Sqlite, store_of
+
+# A starting node waits up to 5 s for its peers before it trusts its store.
+UNNOTICED_S = (6.0, 8.0)
+
+
+def overlook(deployment: Deployment, hosts: list[str]) -> None:
+    """Leaves a mistake in place for a while, and makes sure that these nodes are asked to take a payment."""
+    deadline = time.monotonic() + random.uniform(*UNNOTICED_S)
+    while time.monotonic() < deadline:
+        time.sleep(1)
+        host = random.choice(hosts)
+        payment = covered(None)
+
+        asked_at = books.now()
+        response = request(deployment, host, "POST", path_of(payment), body_of(payment))
+        if response.status != NO_RESPONSE:
+            note(payment, response.body, host, asked_at)
+
+
+def url_of_copy(deployment: Deployment, host: str) -> str:
+    """The copy of the set-up, which lacks transactions that every node has seen."""
+    if deployment.database:
+        return deployment.url(host, "copy")
+
+    # A node that has refused the file may have left files beside it.
+    store_of(deployment).copy_of("nightly")
+    return f"sqlite:{Sqlite.COPY}"
+
+
+def roll_out_copy(deployment: Deployment) -> None:
+    """Some nodes or all get the URL of an old copy."""
+    hosts = random.sample(deployment.hosts, random.randint(1, len(deployment.hosts)))
+    for host in hosts:
+        nodes.stop_or_kill(host)
+        nodes.start(deployment, host, {"store.url": url_of_copy(deployment, host)})
+    overlook(deployment, hosts)
+
+    for host in hosts:
+        nodes.stop_or_kill(host)
+        nodes.start(deployment, host)
+
+
+def start_stranger(deployment: Deployment) -> None:
+    """A new node gets the URL of a fresh copy, and perhaps settings with which it cannot hear its peers."""
+    assert deployment.database
+    store = Postgres(deployment.servers[0], deployment.database)
+    store.back_up("latest")
+    store.load("latest", "staging")
+
+    node = f"spare-{new_key()[:4]}"
+    deployment.nodes["spare"] = node
+    deployment.installed["spare"] = "current"
+    mistakes: dict[str, object] = {"store.url": deployment.url("spare", "staging")}
+    if random.random() < 0.5:
+        mistakes["netting.nodes"] = [node]
+    if random.random() < 0.6:
+        mistakes["cluster.cluster_name"] = "mistyped"
+
+    Host("spare").write(nodes.credentials(deployment))
+    nodes.start(deployment, "spare", mistakes)
+    overlook(deployment, ["spare"])
+
+    nodes.stop_or_kill("spare")
+    del deployment.nodes["spare"], deployment.installed["spare"]
+
+
+def lose_volume(deployment: Deployment) -> None:
+    """A volume is not mounted, so its mount point is empty. On SQLite that may be the volume of the ledger."""
+    host = random.choice(deployment.hosts)
+    volume = "state" if deployment.database else random.choice(["state", "data", "data"])
+    unmount = f"[ -e {volume}.away ] || mv {volume} {volume}.away; mkdir -p {volume}; sync ."
+    mount = f"if [ -e {volume}.away ]; then rm -rf {volume}; mv {volume}.away {volume}; fi; sync ."
+
+    nodes.stop_or_kill(host)
+    Host(host).run(unmount)
+    nodes.start(deployment, host)
+    overlook(deployment, [host])
+
+    nodes.stop_or_kill(host)
+    Host(host).run(mount)
+    nodes.start(deployment, host)
+
+
+def misplace_file(deployment: Deployment) -> None:
+    """The SQLite file is moved away without its log, the node is started, and the file is put back over whatever is there."""
+    if deployment.database:
+        return lose_volume(deployment)
+    (host,) = deployment.hosts
+
+    # With the callers away, only the start itself can do harm.
+    has_callers = random.random() < 0.5
+    with nullcontext() if has_callers else callers.paused():
+        nodes.stop_or_kill(host)
+        Host(host).run(f"[ -e misplaced.db ] || mv {Sqlite.FILE} misplaced.db; sync data .")
+        nodes.start(deployment, host)
+        nodes.let_callers_work()
+
+        nodes.stop_or_kill(host)
+        Host(host).run(f"[ ! -e misplaced.db ] || mv misplaced.db {Sqlite.FILE}; sync data .")
+        return nodes.start(deployment, host)
+
+
+def start_with_wrong_setting(deployment: Deployment) -> None:
+    """One node is restarted with a setting that does not fit its store or its peers."""
+    host = random.choice(deployment.hosts)
+    mistakes: list[dict[str, object]] = [
+        {"store.secret": "a-mistyped-store-secret"},
+        {"store.ledger_id": "0123456789abcdef"},
+        {"store.url": deployment.url(host, "postgres") if deployment.database else "sqlite:data/mistyped.db"},
+        {"netting.credit.places": 4},
+        {"issuance.width": 2},
+        {"cluster.cluster_name": "mistyped"},
+    ]
+    if not deployment.is_cluster:
+        mistakes.append({"cluster.node_id": "renamed", "netting.nodes": ["renamed"], "issuance.issuer": "renamed"})
+
+    nodes.stop_or_kill(host)
+    nodes.start(deployment, host, random.choice(mistakes))
+    overlook(deployment, [host])
+
+    nodes.stop_or_kill(host)
+    nodes.start(deployment, host)
+
+
+def point_at_standby(deployment: Deployment) -> None:
+    """For a while, the primary's name leads to the read-only standby. Sessions that begin then stay there."""
+    primary, standby = deployment.servers
+    servers.point_nodes_at(deployment, standby)
+    sessions = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname <> 'postgres'"
+    servers.administer(primary, sessions)
+    nodes.let_callers_work()
+
+    servers.point_nodes_at(deployment, primary)

@@ -1,0 +1,179 @@
+"""The operator's basic steps on nodes, after docs/cluster/operate.md. Procedures are made of these."""
+
+import json
+import random
+import re
+import signal
+import time
+from pathlib import Path
+from typing import Any
+
+from api import call, request
+from assertions import wait_for
+from deployment import PEER_NAME, Deployment
+from hosts import Host, Ran, run_here
+
+UNIT = "firedrilld"
+# The faults of a store for which docs/cluster/recovery.md prescribes `--accept-loss`.
+NEED_ACCEPTANCE = {"loss_not_accepted", "not_activated"}
+NEW_KEY = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
+
+
+def command(deployment: Deployment, host: str, arguments: str = "") -> str:
+    return f"{deployment.releases[deployment.installed[host]].path} --config firedrill.toml {arguments}".strip()
+
+
+def has_flag(deployment: Deployment, host: str, flag: str) -> bool:
+    return flag in deployment.releases[deployment.installed[host]].flags
+
+
+def maintain(deployment: Deployment, host: str, arguments: str) -> str:
+    """Runs a maintenance command that has to succeed."""
+    print(f"operator: firedrilld {arguments} on {host}")
+    return Host(host).run(command(deployment, host, arguments))
+
+
+def try_to_maintain(deployment: Deployment, host: str, arguments: str) -> Ran:
+    ran = Host(host).try_to_run(command(deployment, host, arguments))
+    print(f"operator: firedrilld {arguments} on {host} exits with {ran.code}: {ran.output}{ran.errors[-300:]}")
+    return ran
+
+
+def create_authority() -> None:
+    run_here(f"{NEW_KEY} -days 3650 -subj /CN=ca -keyout ca.key -out ca.crt -addext keyUsage=keyCertSign")
+
+
+def new_certificate() -> dict[str, str]:
+    extensions = f"-addext basicConstraints=CA:FALSE -addext subjectAltName=DNS:{PEER_NAME}"
+    run_here(f"{NEW_KEY} -days 365 -subj /CN=node -keyout node.key -out node.crt -CA ca.crt -CAkey ca.key {extensions}")
+    return {name: Path(name).read_text() for name in ["ca.crt", "node.key", "node.crt"]}
+
+
+def credentials(deployment: Deployment) -> dict[str, str]:
+    return {"secrets": "\n".join(deployment.cluster_secrets), "write.tokens": "\n".join(deployment.tokens)}
+
+
+def prepare(deployment: Deployment, host: str) -> None:
+    """Makes a machine ready for its first node."""
+    Host(host).run("mkdir -p data state/position archive backups; sync data state/position state archive backups .")
+    Host(host).write(credentials(deployment) | (new_certificate() if deployment.is_cluster else {}))
+
+
+def configure(deployment: Deployment, host: str, mistakes: dict[str, Any] | None = None) -> None:
+    """Writes the configuration of a node. Its next start reads it, also one after a fault."""
+    settings = deployment.settings(host) | (mistakes or {})
+    known = {key: value for key, value in settings.items() if deployment.configured.has_setting(key)}
+    lines = [f"{key} = {json.dumps(value)}\n" for key, value in known.items() if value is not None]
+    Host(host).write({"firedrill.toml": "".join(lines)})
+
+
+def start(deployment: Deployment, host: str, mistakes: dict[str, Any] | None = None) -> None:
+    configure(deployment, host, mistakes)
+    Host(host).start(UNIT, "exec " + command(deployment, host, "--forward" if deployment.forwards else ""))
+
+
+def stop(host: str) -> None:
+    Host(host).stop(UNIT)
+
+
+def kill(host: str) -> None:
+    Host(host).stop(UNIT, signal.SIGKILL)
+
+
+def stop_or_kill(host: str) -> None:
+    random.choice([stop, kill])(host)
+
+
+def start_all(deployment: Deployment) -> None:
+    for host in random.sample(deployment.hosts, len(deployment.hosts)):
+        start(deployment, host)
+
+
+def stop_all(deployment: Deployment) -> None:
+    for host in random.sample(deployment.hosts, len(deployment.hosts)):
+        stop_or_kill(host)
+
+
+def roll(deployment: Deployment) -> None:
+    """Restarts one node at a time with the current settings."""
+    for host in random.sample(deployment.hosts, len(deployment.hosts)):
+        stop(host)
+        start(deployment, host)
+        await_ready(deployment, [host])
+
+
+def await_ready(deployment: Deployment, hosts: list[str]) -> None:
+    def are_ready() -> bool:
+        return all(request(deployment, host, "GET", "/health/ready").status == 200 for host in hosts)
+
+    wait_for("a restarted node gets ready", are_ready, lambda: health(deployment))
+
+
+def health(deployment: Deployment) -> dict[str, Any]:
+    """Why nodes are out of service."""
+    probes = ["/health/ready"] if deployment.configured.is_first else ["/health/netting", "/health/ready"]
+    failing = {}
+    for host in deployment.hosts:
+        responses = (request(deployment, host, "GET", probe) for probe in probes)
+        if response := next((response for response in responses if response.status != 200), None):
+            failing[host] = response.body
+    return failing
+
+
+def component(deployment: Deployment, host: str, name: str) -> dict[str, Any]:
+    """A part of `/health`. It is empty while the node does not answer."""
+    body = request(deployment, host, "GET", "/health").body
+    details: dict[str, Any] = body["components"].get(name, {}).get("details", {}) if isinstance(body, dict) else {}
+    return details
+
+
+def await_service(deployment: Deployment) -> None:
+    wait_for("every node returns to service", lambda: not health(deployment), lambda: health(deployment))
+
+
+def accept_loss(deployment: Deployment, host: str) -> bool:
+    """Returns whether the command has named a loss."""
+    if not has_flag(deployment, host, "--accept-loss"):
+        return False
+
+    output = maintain(deployment, host, "--accept-loss")
+    print(output)
+    return re.search(r"lacks [1-9]", output) is not None
+
+
+def resume_after_loss(deployment: Deployment) -> bool:
+    """Accepts whatever loss the nodes refuse, until all serve. Returns whether any has refused or reported one."""
+    is_noticed = False
+    began = time.monotonic()
+
+    def have_resumed() -> bool:
+        nonlocal is_noticed
+        is_serving = not health(deployment)
+        for host in deployment.hosts:
+            store = component(deployment, host, "store")
+            is_noticed |= store.get("lost_transactions", 0) > 0
+
+            # On SQLite, a node that refuses the ledger does not start.
+            has_no_start = not store and not deployment.database and time.monotonic() > began + 2
+            if has_no_start:
+                stop(host)
+                is_noticed |= accept_loss(deployment, host)
+                start(deployment, host)
+                time.sleep(1)
+            elif any(cause in json.dumps(store.get("faults")) for cause in NEED_ACCEPTANCE):
+                is_noticed |= accept_loss(deployment, host)
+        return is_serving
+
+    wait_for("nodes resume once their loss is accepted", have_resumed, lambda: health(deployment))
+    return is_noticed
+
+
+def await_settled(deployment: Deployment) -> None:
+    def unsettled() -> Any:
+        return call(deployment, deployment.hosts[0], "/netting/orphans")["orphans"]
+
+    wait_for("every session is settled", lambda: not unsettled(), unsettled)
+
+
+def let_callers_work() -> None:
+    time.sleep(random.uniform(1.5, 3))

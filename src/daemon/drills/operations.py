@@ -1,0 +1,203 @@
+"""Procedures that an operator carries out correctly, after docs/cluster/operate.md. Only a restore or a rollback may lose anything."""
+
+import random
+import ssl
+import time
+from pathlib import Path
+
+import api
+import books
+import callers
+import nodes
+from api import call, request
+from assertions import always, wait_for
+from books import Ageing, Loss
+from deployment import Deployment
+from hosts import Host
+from install import BEFORE_UPGRADE, adopt_current_settings
+from payments import new_key
+from stores import store_of
+
+# A node reads its files of secrets, tokens and certificates again after 10 s.
+REREAD_S = 11
+
+
+def routine(deployment: Deployment) -> None:
+    """Commands that are harmless at any time."""
+    for _ in range(3):
+        host = random.choice(deployment.hosts)
+
+        reconciled = call(deployment, host, "/netting/reconcile", "POST")
+        always(reconciled["adjusted"] == 0, "reconcile leaves a sound ledger alone", answer=reconciled)
+
+        for orphan in call(deployment, host, "/netting/orphans")["orphans"]:
+            request(deployment, host, "POST", f"/netting/sessions/{orphan['session']}/recover")
+
+        # On SQLite, `--accept-loss` needs the node stopped.
+        flag = random.choice(["--verify", "--accept-loss" if deployment.database else "--check"])
+        if nodes.has_flag(deployment, host, flag):
+            nodes.maintain(deployment, host, flag)
+        time.sleep(random.uniform(0, 1))
+
+
+def change_settings(deployment: Deployment) -> None:
+    """Rolls out values that may differ between nodes meanwhile."""
+    choices: dict[str, list[object]] = {
+        "netting.chunk_width": [1, 3, 16],
+        "netting.batch_max": [1, 2, 512],
+        "netting.epoch_max_age_ms": [1000, 2000],
+        "netting.sweep.limit": [1, 100],
+        "netting.credit.account": ["wallet:mint", "wallet:mint-2"],
+        "store.max_connections": [3, 4, 9],
+        "issuance.pull_z": [2, 6],
+        "issuance.detail_z": [5, 5000],
+    }
+    deployment.changes |= {key: random.choice(values) for key, values in choices.items()}
+    deployment.save()
+    nodes.roll(deployment)
+
+
+def restore(deployment: Deployment) -> None:
+    """Goes back to a backup, with `--accept-loss` either before the start or once the nodes refuse it."""
+    store = store_of(deployment)
+    name, since = "nightly", deployment.nightly_backup_at
+    if since is None or random.random() < 0.6:
+        name, since = "latest", books.now()
+        store.back_up(name)
+        nodes.let_callers_work()
+
+    nodes.stop_all(deployment)
+    store.restore(name)
+    is_noticed = random.random() < 0.3 and nodes.accept_loss(deployment, random.choice(deployment.hosts))
+    until = books.now()
+
+    nodes.start_all(deployment)
+    is_noticed |= nodes.resume_after_loss(deployment)
+    books.record(Loss(since, until, books.now(), is_noticed))
+
+
+def roll_back_and_upgrade(deployment: Deployment) -> None:
+    """Restores the previous release with its backup and its settings, and upgrades it again one node at a time, under load."""
+    earlier = Deployment.load(BEFORE_UPGRADE)
+    assert earlier.nightly_backup_at is not None
+    # The old backup is for another kind of store, or would bring back keys that were archived.
+    if bool(earlier.database) != bool(deployment.database) or deployment.days_passed:
+        return routine(deployment)
+
+    nodes.stop_all(deployment)
+    since = earlier.nightly_backup_at
+    deployment.nodes, deployment.installed = earlier.nodes, earlier.installed
+    deployment.configured_for, deployment.changes = earlier.configured_for, earlier.changes
+    deployment.store_secrets += earlier.store_secrets
+    deployment.ledger_id, deployment.nightly_backup_at = earlier.ledger_id, None
+
+    store_of(deployment).restore("before-upgrade")
+    for host in deployment.hosts:
+        Host(host).run("rm -f state/position/* data/*.position; sync state/position data")
+    books.record(Loss(since, books.now(), books.now(), is_noticed=True))
+    deployment.save()
+    nodes.start_all(deployment)
+    nodes.resume_after_loss(deployment)
+    nodes.let_callers_work()
+
+    # An old node cannot start on the migrated store, so one that a fault has restarted must not hold the upgrade up.
+    for host in random.sample(deployment.hosts, len(deployment.hosts)):
+        nodes.stop(host)
+        deployment.installed[host] = "current"
+        nodes.start(deployment, host)
+        nodes.let_callers_work()
+    nodes.resume_after_loss(deployment)
+    adopt_current_settings(deployment)
+
+
+def replace_store_secret(deployment: Deployment) -> None:
+    nodes.stop_all(deployment)
+    deployment.store_secrets.append(f"store-secret-{new_key()}")
+    deployment.nightly_backup_at = None
+    deployment.save()
+
+    host = random.choice(deployment.hosts)
+    nodes.configure(deployment, host)
+    nodes.maintain(deployment, host, "--seal")
+    nodes.start_all(deployment)
+
+
+def rotate_credentials(deployment: Deployment) -> None:
+    """Replaces the cluster secret, the token and the certificates in their files, while the nodes run."""
+    old_secret, new_secret = deployment.cluster_secrets[0], f"cluster-secret-{new_key()}"
+    old_token, new_token = deployment.tokens[0], f"write-token-{new_key()}"
+
+    def distribute(secrets: list[str], tokens: list[str]) -> None:
+        deployment.cluster_secrets, deployment.tokens = secrets, tokens
+        for host in deployment.hosts:
+            Host(host).write(nodes.credentials(deployment))
+        deployment.save()
+
+    def await_status(name: str, token: str, status: int) -> None:
+        def statuses() -> set[int]:
+            return {request(deployment, host, "GET", "/members", token=token).status for host in deployment.hosts}
+
+        wait_for(name, lambda: statuses() == {status}, statuses)
+
+    distribute([old_secret, new_secret], [old_token, new_token])
+    certificate = nodes.new_certificate() if deployment.has_tls else {}
+    for host in deployment.hosts:
+        # A node that starts between the two files cannot, and is started again.
+        Host(host).write(certificate)
+    await_status("a new token is accepted", new_token, 200)
+
+    distribute([new_secret, old_secret], [new_token, old_token])
+    time.sleep(REREAD_S if deployment.is_cluster else api.TIMEOUT_S)
+
+    distribute([new_secret], [new_token])
+    await_status("a removed token is refused", old_token, 401)
+    if certificate:
+        renewed = ssl.PEM_cert_to_DER_cert(Path("node.crt").read_text())
+        wait_for("a renewed certificate is served", lambda: all(served(host) == renewed for host in deployment.hosts))
+
+
+def served(host: str) -> bytes | None:
+    """The certificate of a node."""
+    try:
+        with api.connect(host, has_tls=True).sock as connection:
+            assert isinstance(connection, ssl.SSLSocket)
+            return connection.getpeercert(binary_form=True)
+    except OSError:
+        return None
+
+
+def archive(deployment: Deployment) -> None:
+    """Days pass, and a job compresses the finished archive files of the running nodes."""
+    deployment.changes |= {"netting.archive.after_days": 1, "netting.archive.folder": "archive"}
+    deployment.nightly_backup_at = None
+    store = store_of(deployment)
+
+    for is_first_day in [True, False][: random.choice([1, 2])]:
+        # An archived key is free again, so a call that is repeated across those days would pay twice.
+        with callers.paused():
+            nodes.await_settled(deployment)
+            books.record(Ageing(books.now()))
+            pass_two_days(deployment)
+
+            # A node archives at its start, and then once a minute.
+            if is_first_day:
+                nodes.roll(deployment)
+            wait_for("old records are archived", lambda: not store.select("SELECT key FROM movements LIMIT 1"))
+
+        for host in deployment.hosts:
+            Host(host).run(
+                'for file in archive/*.jsonl; do [ ! -e "$file" ] || gzip --force --synchronous "$file"; done'
+            )
+        nodes.let_callers_work()
+
+
+def pass_two_days(deployment: Deployment) -> None:
+    deployment.days_passed += 2
+    deployment.save()
+    for host in [*deployment.servers, *deployment.hosts, *["spare"] * deployment.is_cluster]:
+        Host(host).configure(unix_time=time.time() + deployment.days_passed * 86400)
+
+    # Releases that believe any clock answer 404.
+    for host in deployment.hosts:
+        api.answer(deployment, host, "POST", "/issuance/confirm-clock")
+    api.answer(deployment, deployment.hosts[0], "POST", "/netting/confirm-clock")

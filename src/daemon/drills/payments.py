@@ -1,0 +1,144 @@
+"""Sends payments as docs/cluster/netting.md tells callers to, and writes each answer into the books."""
+
+import itertools
+import random
+import time
+from collections.abc import Iterator
+from typing import Any
+
+import books
+from api import NO_RESPONSE, Response, request
+from assertions import PATIENCE_S, always, fail
+from books import Answer, Outcome, Payment
+from deployment import Deployment
+
+# The set-up gives each of these more than the callers can spend.
+WALLETS = ["wallet:ann", "wallet:bob", "wallet:cy", "wallet:dee"]
+# Each node of the cluster owns one.
+SCOPES = ["world-1", "world-13", "world-2"]
+# The refusals that decide nothing.
+TRY_AGAIN = {
+    "FUNDS.PENDING",
+    "NODE.DEPARTED",
+    "OUTCOME.UNKNOWN",
+    "OWNER.UNREACHABLE",
+    "SERVER.BUSY",
+    "SESSION.MISROUTED",
+    "SESSION.SETTLED",
+    "STORE.LOST",
+    "STORE.UNAVAILABLE",
+}
+
+
+def new_key() -> str:
+    return f"{random.getrandbits(48):012x}"
+
+
+def new_payment(
+    scope: str | None, payer: str, payee: str, minor: int, expected: Outcome | None, funded_by: Payment | None = None
+) -> Payment:
+    funding_key = funded_by.key if funded_by else None
+    payment = Payment(new_key(), scope, payer, payee, minor, expected, funding_key, books.now())
+    books.record(payment)
+    return payment
+
+
+def covered(scope: str | None) -> Payment:
+    payer, payee = random.sample(WALLETS, 2)
+    return new_payment(scope, payer, payee, random.randint(1, 999), Outcome.POSTED)
+
+
+def path_of(payment: Payment) -> str:
+    return f"/netting/scopes/{payment.scope}/movements" if payment.scope else "/netting/transfers"
+
+
+def body_of(payment: Payment) -> dict[str, object]:
+    return {"key": payment.key, "legs": payment.legs}
+
+
+def outcome_of(result: dict[str, Any]) -> Outcome | None:
+    """Reads the response to a payment or a lookup, or one result of a batch. `None` if that decides nothing."""
+    match result.get("code"), result.get("outcome"):
+        case "INSUFFICIENT_FUNDS", _:
+            return Outcome.REJECTED
+        case "MOVEMENT.UNKNOWN" | "TRANSFER.UNKNOWN", _:
+            return Outcome.MISSING
+        case None, None:
+            return Outcome.ACCEPTED
+        case None, "posted" | "already":
+            return Outcome.POSTED
+        case None, _:
+            return Outcome.REJECTED
+    return None
+
+
+def note(payment: Payment, result: dict[str, Any], host: str, asked_at: float) -> Outcome | None:
+    outcome = outcome_of(result)
+    if outcome:
+        books.record(Answer(payment.key, outcome, host, asked_at, books.now()))
+    elif result["code"] not in TRY_AGAIN:
+        fail("a valid payment is decided, or has to be repeated", payment=payment, host=host, result=result)
+    return outcome
+
+
+def attempts(payment: Payment) -> Iterator[None]:
+    """Pauses between the attempts of a caller, and fails the drill if they never end."""
+    deadline = time.monotonic() + PATIENCE_S
+    for failures in itertools.count(1):
+        yield
+        always(time.monotonic() < deadline, "a payment is decided in the end", payment=payment)
+        time.sleep(random.uniform(0.1, 0.4) * min(failures, 4))
+
+
+def next_host(deployment: Deployment, last: Response | None) -> str:
+    """The owner, if the last node has named one. Otherwise any node, as a load balancer would choose."""
+    owner = last.body.get("owner") if last and last.code == "SESSION.MISROUTED" else None
+    named = [host for host, node in deployment.nodes.items() if node == owner]
+    return random.choice(named or deployment.hosts)
+
+
+def send(payment: Payment) -> Response:
+    """Repeats a payment under its key until it is decided."""
+    response = None
+    for _ in attempts(payment):
+        deployment = Deployment.load()
+        host = next_host(deployment, response)
+
+        asked_at = books.now()
+        response = request(deployment, host, "POST", path_of(payment), body_of(payment))
+        if response.status != NO_RESPONSE and note(payment, response.body, host, asked_at):
+            break
+
+    assert response
+    return response
+
+
+def send_batch(payments: list[Payment]) -> None:
+    """Resends a batch from its first undecided movement."""
+    response = None
+    for _ in attempts(payments[0]):
+        deployment = Deployment.load()
+        if deployment.configured.is_first:
+            for payment in payments:
+                send(payment)
+            return
+
+        host = next_host(deployment, response)
+        asked_at = books.now()
+        path = f"/netting/scopes/{payments[0].scope}/batch"
+        response = request(deployment, host, "POST", path, [body_of(payment) for payment in payments])
+
+        if response.status == 200:
+            results = zip(payments, response.body["results"], strict=True)
+            payments = [payment for payment, result in results if not note(payment, result, host, asked_at)]
+        elif response.code:
+            note(payments[0], response.body, host, asked_at)
+        if not payments:
+            return
+
+
+def look_up(deployment: Deployment, host: str, payment: Payment) -> Outcome | None:
+    """One attempt. `None` without an answer, or if the release has no such route."""
+    asked_at = books.now()
+    response = request(deployment, host, "GET", f"{path_of(payment)}/{payment.key}")
+    return note(payment, response.body, host, asked_at) if response.status == 200 or response.code else None

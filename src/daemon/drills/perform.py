@@ -1,0 +1,58 @@
+"""Carries out one procedure: `perform.py NAME`. The drill files offer these names to the campaign."""
+
+import sys
+from collections.abc import Callable
+from functools import partial
+
+import books
+import callers
+import damage
+import mistakes
+import nodes
+import operations
+import topology
+from assertions import guarded
+from deployment import Deployment
+
+PROCEDURES: dict[str, Callable[[Deployment], None]] = {
+    "routine": operations.routine,
+    "change-settings": operations.change_settings,
+    "restore": operations.restore,
+    "upgrade": operations.roll_back_and_upgrade,
+    "store-secret": operations.replace_store_secret,
+    "rotate": operations.rotate_credentials,
+    "archive": operations.archive,
+    "failover": topology.fail_over,
+    "lossy-failover": topology.fail_over_with_loss,
+    "move": topology.move_to_postgres,
+    "rename": topology.rename_nodes,
+    "new-node": topology.add_and_remove_node,
+    "node-out": topology.take_node_out,
+    "copy-url": mistakes.roll_out_copy,
+    "new-node-on-copy": mistakes.start_stranger,
+    "missing-volume": mistakes.lose_volume,
+    "misplaced-file": mistakes.misplace_file,
+    "wrong-setting": mistakes.start_with_wrong_setting,
+    "read-only": mistakes.point_at_standby,
+    "damaged-balance": partial(damage.recover_from_damage, table="accounts"),
+    "damaged-statement": partial(damage.recover_from_damage, table="lines"),
+    "damaged-posting": partial(damage.recover_from_damage, table="postings"),
+    "damaged-journal": partial(damage.recover_from_damage, table="movements"),
+}
+
+
+def main() -> None:
+    name = sys.argv[1]
+    began_at = books.now()
+    callers.BUSY.touch()
+    books.record(books.Procedure(name, began_at))
+
+    PROCEDURES[name](Deployment.load())
+    nodes.await_service(Deployment.load())
+
+    books.record(books.Procedure(name, began_at, books.now()))
+    callers.BUSY.unlink()
+
+
+if __name__ == "__main__":
+    guarded(main)

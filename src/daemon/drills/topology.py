@@ -1,0 +1,190 @@
+"""Procedures that change which nodes or which database there are."""
+
+import random
+
+import books
+import nodes
+import servers
+from api import answer, call, request
+from assertions import wait_for
+from books import Loss
+from deployment import Deployment
+from hosts import Host
+from install import pay_in_every_scope
+from payments import new_key
+from stores import Postgres, Sqlite, store_of
+
+
+def fail_over(deployment: Deployment) -> None:
+    """The synchronous standby takes over, so nothing that was acknowledged may be lost."""
+    primary, standby = deployment.servers
+    if random.random() < 0.5:
+        # After its restart, the primary shows commits that the standby never got, and callers repeat those calls.
+        servers.crash(standby)
+        nodes.let_callers_work()
+        servers.crash(primary)
+        servers.start(primary)
+        nodes.let_callers_work()
+
+    promote_standby(deployment)
+    nodes.resume_after_loss(deployment)
+    servers.create_standby(primary, standby)
+
+
+def fail_over_with_loss(deployment: Deployment) -> None:
+    """An asynchronous standby takes over without the last seconds."""
+    primary, standby = deployment.servers
+    # The standby has everything that was acknowledged before it became asynchronous.
+    since = books.now()
+    servers.set_synchronous(primary, False)
+    servers.crash(standby)
+    nodes.let_callers_work()
+
+    until = promote_standby(deployment)
+    is_noticed = nodes.resume_after_loss(deployment)
+    books.record(Loss(since, until, books.now(), is_noticed))
+    servers.create_standby(primary, standby)
+
+    # All at once, so that no node can get the issuance rows that the standby lacked from the memory of another.
+    if random.random() < 0.5:
+        nodes.stop_all(deployment)
+        nodes.start_all(deployment)
+
+
+def promote_standby(deployment: Deployment) -> float:
+    """Returns a time at which the old primary was down."""
+    primary, standby = deployment.servers
+    servers.crash(primary)
+    down_at = books.now()
+
+    servers.start(standby)
+    servers.promote(standby)
+    servers.set_synchronous(standby, False)
+    deployment.servers = [standby, primary]
+    deployment.save()
+    servers.point_nodes_at(deployment, standby)
+    return down_at
+
+
+def move_database(deployment: Deployment) -> None:
+    """Stops all nodes, and moves the ledger into another database."""
+    assert deployment.database
+    original = Postgres(deployment.servers[0], deployment.database)
+    nodes.stop_all(deployment)
+    # The transactions of a node that was killed have to end first.
+    sessions = f"SELECT pg_terminate_backend(pid, 5000) FROM pg_stat_activity WHERE datname = '{deployment.database}'"
+    servers.administer(deployment.servers[0], sessions)
+
+    original.back_up("moved")
+    deployment.database = f"moved_{new_key()}"
+    original.load("moved", deployment.database)
+    deployment.save()
+
+    # With state folders, the members activate the copy by themselves.
+    nodes.start_all(deployment)
+
+
+def move_to_postgres(deployment: Deployment) -> None:
+    if deployment.database:
+        return move_database(deployment)
+    (host,) = deployment.hosts
+    if not nodes.has_flag(deployment, host, "--move-from"):
+        return None
+
+    nodes.stop_or_kill(host)
+    deployment.database = "firedrill"
+    deployment.nightly_backup_at = None
+    move = f"--move-from {Sqlite.FILE}"
+
+    # The operator first forgets that the node has to keep its id. If the command accepts that, the new id stays.
+    has_moved = False
+    if random.random() < 0.5:
+        nodes.configure(deployment, host, {"cluster.node_id": "renamed", "netting.nodes": ["renamed"]})
+        has_moved = nodes.try_to_maintain(deployment, host, move).code == 0
+    if has_moved:
+        deployment.nodes[host] = "renamed"
+    else:
+        nodes.configure(deployment, host)
+        nodes.maintain(deployment, host, move)
+
+    deployment.save()
+    return nodes.start(deployment, host)
+
+
+def rename_nodes(deployment: Deployment) -> None:
+    """One node or all of them get new ids. A change of the electors needs a stop of all nodes."""
+    renamed = random.choice([deployment.hosts, [random.choice(deployment.hosts)]])
+    nodes.stop_all(deployment)
+    retired = [deployment.nodes[host] for host in renamed]
+    deployment.nodes |= {host: f"{host}-{new_key()[:4]}" for host in renamed}
+    deployment.nightly_backup_at = None
+    deployment.save()
+
+    # A renamed node gets a new schema. It recovers only those rows from the old one that have been credited.
+    books.record(Loss(0, books.now(), books.now(), is_noticed=True, has_payments=False))
+    for node in retired:
+        forget_member(deployment, node)
+    nodes.start_all(deployment)
+
+
+def forget_member(deployment: Deployment, node: str) -> None:
+    store = store_of(deployment)
+    if store.select("SELECT 1 FROM pg_tables WHERE tablename = 'ledger_members'"):
+        store.execute(f"DELETE FROM ledger_members WHERE node = '{node}'")
+
+
+def add_and_remove_node(deployment: Deployment) -> None:
+    """A fourth node joins, takes calls for a while, and leaves."""
+    node = f"spare-{new_key()[:4]}"
+    deployment.nodes["spare"] = node
+    deployment.installed["spare"] = "current"
+    Host("spare").write(nodes.credentials(deployment))
+    nodes.start(deployment, "spare")
+    deployment.save()
+
+    if deployment.has_takeover:
+        await_list(deployment, "a new node joins the list", list(deployment.nodes.values()))
+    nodes.await_service(deployment)
+    nodes.let_callers_work()
+
+    nodes.stop_or_kill("spare")
+    del deployment.nodes["spare"], deployment.installed["spare"]
+    deployment.save()
+    forget_member(deployment, node)
+
+
+def await_list(deployment: Deployment, name: str, expected: list[str]) -> None:
+    """Waits until the expected nodes place scopes on just themselves."""
+
+    def lists() -> list[object]:
+        hosts = [host for host, node in deployment.nodes.items() if node in expected]
+        return [request(deployment, host, "GET", "/netting/nodes").body for host in hosts]
+
+    def is_expected(body: object) -> bool:
+        return isinstance(body, dict) and sorted(body.get("nodes", [])) == sorted(expected)
+
+    wait_for(name, lambda: all(map(is_expected, lists())), lists)
+
+
+def take_node_out(deployment: Deployment) -> None:
+    """One node is stopped, killed or evicted. The others take over its scopes, and give them back afterwards."""
+    if not deployment.has_takeover:
+        return
+    host, other = random.sample(deployment.hosts, 2)
+    node = deployment.nodes[host]
+
+    is_evicted = (
+        random.random() < 0.4 and answer(deployment, other, "POST", f"/netting/nodes/{node}/evict").status == 200
+    )
+    if not is_evicted:
+        nodes.stop_or_kill(host)
+
+    remaining = [other for other in deployment.nodes.values() if other != node]
+    await_list(deployment, "the other nodes take over", remaining)
+    pay_in_every_scope()
+
+    if is_evicted:
+        call(deployment, other, f"/netting/nodes/{node}/readmit", "POST")
+    else:
+        nodes.start(deployment, host)
+    await_list(deployment, "a node gets its scopes back", list(deployment.nodes.values()))
