@@ -11,14 +11,14 @@ from typing import Any
 import books
 import judge
 import nodes
-from api import answer, call
+from api import answer, call, request
 from assertions import always, guarded, wait_for
 from books import Outcome, Payment
 from deployment import MINT, Deployment
-from feed import FOLLOWED, Follower
+from feed import Follower, Settled
 from hosts import Host
 from install import pay_in_every_scope
-from payments import WALLETS, body_of, look_up, outcome_of, path_of, send
+from payments import SCOPES, WALLETS, body_of, covered, look_up, outcome_of, path_of, send
 
 ISSUED = "platform:issuance"
 # The nodes run for as long as the audit takes, and that costs more CPU time than its calls do.
@@ -76,9 +76,10 @@ def stored_outcome(deployment: Deployment, payment: Payment) -> Outcome:
     return found or known
 
 
-def check_payments(deployment: Deployment, entries: list[books.Entry]) -> dict[Payment, Outcome]:
+def check_payments(
+    deployment: Deployment, entries: list[books.Entry], archived: dict[str, Outcome]
+) -> dict[Payment, Outcome]:
     """Returns the outcome of every payment, after the lost ones have been repeated."""
-    archived = read_archives(deployment)
     last_ageing = max((index for index, entry in enumerate(entries) if isinstance(entry, books.Ageing)), default=0)
     old = books.of_kind(Payment, entries[:last_ageing])
     recent = books.of_kind(Payment, entries[last_ageing:])
@@ -128,12 +129,39 @@ def check_balances(deployment: Deployment, outcomes: dict[Payment, Outcome]) -> 
         always(not reserved, "nothing stays reserved", host=host, reserved=reserved)
 
     for account in WALLETS:
-        path = f"/netting/statement?account={account}&currency=EUR&limit=1000"
-        lines = sorted(call(deployment, deployment.hosts[0], path)["lines"], key=lambda line: line["number"])
+        lines = statement(deployment, account)
         adds_up = all(line["balance"] + later["minor"] == later["balance"] for line, later in pairwise(lines))
-        always(
-            adds_up and lines[-1]["balance"] == expected[account], "a statement leads to the balance", lines=lines[-3:]
-        )
+        is_whole = [line["number"] for line in lines] == list(range(lines[0]["number"], lines[-1]["number"] + 1))
+        is_whole &= lines[0]["number"] == 1 or deployment.days_passed > 0
+        is_right = adds_up and is_whole and lines[-1]["balance"] == expected[account]
+        always(is_right, "a statement leads to the balance", account=account, lines=lines[-3:])
+
+
+def statement(deployment: Deployment, account: str) -> list[Any]:
+    """All lines, the oldest first. The pages are small, so that there are several."""
+    path = f"/netting/statement?account={account}&currency=EUR&limit=10"
+    page = call(deployment, deployment.hosts[0], path)
+    lines: list[Any] = page["lines"]
+
+    while page.get("next"):
+        response = answer(deployment, deployment.hosts[0], "GET", f"{path}&before={page['next']}")
+        if response.code == "STATEMENT.ARCHIVED":
+            break
+        page = response.body
+        lines += page["lines"]
+    return lines[::-1]
+
+
+def check_forwarding(deployment: Deployment) -> None:
+    """Callers would follow a refusal to the owner, so they do not notice a node that never forwards."""
+
+    def is_accepted(host: str, payment: Payment) -> bool:
+        return request(deployment, host, "POST", path_of(payment), body_of(payment)).status == 200
+
+    for payment in map(covered, SCOPES):
+        send(payment)
+        for host in deployment.hosts:
+            wait_for("every node forwards a movement", partial(is_accepted, host, payment))
 
 
 def check_refusals(deployment: Deployment, outcomes: dict[Payment, Outcome]) -> None:
@@ -150,18 +178,26 @@ def check_refusals(deployment: Deployment, outcomes: dict[Payment, Outcome]) -> 
         always(response.status == status, "a payment needs a token that allows it", token=token, response=response)
 
 
-def check_feed(deployment: Deployment) -> None:
-    follower, ledger = Follower(**json.loads(FOLLOWED.read_text())), Follower()
+def check_feed(deployment: Deployment, posted: set[str]) -> None:
+    follower, ledger = Follower.load(), Follower()
     for one in [ledger, follower]:
         wait_for("a follower reaches the end of the feed", partial(one.poll, deployment))
 
     # The follower also has the sessions that were archived since, and any that was settled between the two reads.
-    oldest, newest = ledger.sessions[0][0], ledger.sessions[-1][0]
-    followed = [session for session in follower.sessions if oldest <= session[0] <= newest]
+    oldest, newest = ledger.sessions[0].number, ledger.sessions[-1].number
+    followed = [session for session in follower.sessions if oldest <= session.number <= newest]
     differences = [
         session for session in followed + ledger.sessions if (session in followed) != (session in ledger.sessions)
     ]
     always(followed == ledger.sessions, "a follower agrees with the ledger", differences=differences)
+
+    def reported_keys(session: Settled) -> set[str]:
+        listed = call(deployment, deployment.hosts[0], f"/netting/sessions/{session.id}/movements")["movements"]
+        return {movement["key"] for movement in listed} - set(session.rejected)
+
+    with ThreadPoolExecutor(CONCURRENT_CALLS) as pool:
+        reported = set().union(*pool.map(reported_keys, ledger.sessions))
+    always(reported == posted, "the feed reports exactly the posted movements", differences=reported ^ posted)
 
 
 def check_issuance(deployment: Deployment, entries: list[books.Entry]) -> None:
@@ -184,14 +220,12 @@ def check_issuance(deployment: Deployment, entries: list[books.Entry]) -> None:
     is_backed = minted == -debt <= Decimal(audit["supply"]) * 100
     always(is_backed, "credits are backed by issued currency", credited=credited, supply=audit["supply"])
 
-    losses = books.of_kind(books.Loss, entries)
-    shown = [
-        one for one in books.of_kind(books.Supply, entries) if not any(loss.covers(one.at, one.at) for loss in losses)
-    ]
-    # Rows that were given up stay part of what nodes remember, until they restart.
-    for one in shown[-1:] if not losses else []:
-        kept = call(deployment, deployment.hosts[0], f"/audit?window={one.window}")
-        always(Decimal(kept["supply"]) >= Decimal(one.supply), "issued currency is kept", shown=one, kept=kept)
+    # A loss may take any earlier rows with it, and a node that still remembers them shows them afterwards.
+    shown = books.of_kind(books.Supply, entries)
+    if shown and not books.of_kind(books.Loss, entries):
+        for one in [shown[0], shown[len(shown) // 2], shown[-1]]:
+            kept = call(deployment, deployment.hosts[0], f"/audit?window={one.window}")
+            always(Decimal(kept["supply"]) >= Decimal(one.supply), "issued currency is kept", shown=one, kept=kept)
 
 
 def check_store(deployment: Deployment) -> None:
@@ -207,15 +241,20 @@ def check_store(deployment: Deployment) -> None:
 def main() -> None:
     deployment = Deployment.load()
     nodes.await_service(deployment)
+    if deployment.forwards:
+        check_forwarding(deployment)
     pay_in_every_scope()
     nodes.await_settled(deployment)
 
     entries = books.read()
     check_procedures(entries)
-    outcomes = check_payments(deployment, entries)
+    archived = read_archives(deployment)
+    outcomes = check_payments(deployment, entries, archived)
+    posted_movements = [payment.key for payment in outcomes if payment.scope and outcomes[payment] == Outcome.POSTED]
+
     check_refusals(deployment, outcomes)
     check_balances(deployment, outcomes)
-    check_feed(deployment)
+    check_feed(deployment, {key for key in posted_movements if key not in archived})
     check_issuance(deployment, entries)
     check_store(deployment)
     judge.check_delays(entries)

@@ -52,6 +52,18 @@ class Answer:
 
 
 @dataclass(frozen=True)
+class Reading:
+    """The balance of a purse, at a time when the callers know what it has to be."""
+
+    # The key of the payment that has filled the purse.
+    funded_by: str
+    minor: int
+    expected: int
+    host: str
+    at: float
+
+
+@dataclass(frozen=True)
 class Loss:
     """The operator has gone back to an earlier state of the store, and so has given up what was committed between these times."""
 
@@ -93,8 +105,8 @@ class Procedure:
     ended_at: float | None = None
 
 
-Entry = Payment | Answer | Loss | Ageing | Supply | Procedure
-KINDS = {kind.__name__: kind for kind in (Payment, Answer, Loss, Ageing, Supply, Procedure)}
+Entry = Payment | Answer | Reading | Loss | Ageing | Supply | Procedure
+KINDS = {kind.__name__: kind for kind in (Payment, Answer, Reading, Loss, Ageing, Supply, Procedure)}
 E = TypeVar("E", bound=Entry)
 
 

@@ -1,7 +1,6 @@
 """The program of the callers' host: the load of every drill, and a follower of the settlement feed."""
 
 import fcntl
-import json
 import random
 import threading
 import time
@@ -13,9 +12,9 @@ from pathlib import Path
 import books
 from api import request
 from assertions import guarded
-from books import Outcome, Payment, Supply
+from books import Outcome, Payment, Reading, Supply
 from deployment import Deployment
-from feed import FOLLOWED, Follower
+from feed import Follower
 from payments import SCOPES, WALLETS, covered, look_up, new_key, new_payment, send, send_batch
 
 CALLERS = 2
@@ -59,6 +58,16 @@ def spending(filling: Payment, scope: str | None, minor: int) -> Payment:
     return new_payment(scope, filling.payee, random.choice(WALLETS), minor, None, filling)
 
 
+def read_purse(filling: Payment, expected: int) -> None:
+    deployment = Deployment.load()
+    host = random.choice(deployment.hosts)
+    response = request(deployment, host, "GET", f"/netting/balances?account={filling.payee}")
+
+    if response.status == 200:
+        minor = response.body["balances"].get(filling.payee, {}).get("EUR", {}).get("minor", 0)
+        books.record(Reading(filling.key, minor, expected, host, books.now()))
+
+
 def pay_and_look_up() -> None:
     payment = covered(any_scope())
     send(payment)
@@ -79,9 +88,13 @@ def retry_too_early() -> None:
 def race_for_a_purse() -> None:
     """Four calls compete for the money of two."""
     filling = new_purse(20)
+    read_purse(filling, 20)
+
     are_transfers = random.random() < 0.5
     payments = [spending(filling, None if are_transfers else random.choice(SCOPES), 10) for _ in range(4)]
     concurrently(*(partial(send, payment) for payment in payments))
+    if are_transfers:
+        read_purse(filling, 0)
 
 
 def undercut_a_movement() -> None:
@@ -150,7 +163,7 @@ def keep_following(is_over: threading.Event) -> None:
     follower = Follower()
     while not is_over.wait(random.uniform(0.5, 2)):
         follower.poll(Deployment.load())
-    FOLLOWED.write_text(json.dumps(vars(follower)))
+    follower.save()
 
 
 def end_with_the_drill(is_over: threading.Event) -> None:

@@ -3,6 +3,7 @@
 import json
 import os
 import socket
+import time
 from dataclasses import asdict, dataclass, field
 from pathlib import Path
 from typing import Any
@@ -54,6 +55,8 @@ class Deployment:
 
     # When the backup of the set-up was begun. `None` once the deployment has changed too much to restore it.
     nightly_backup_at: float | None = None
+    # Whether every node knows that the copy of that backup is outdated.
+    has_outdated_copy: bool = True
     days_passed: int = 0
 
     @staticmethod
@@ -94,6 +97,11 @@ class Deployment:
     @property
     def issues(self) -> bool:
         return not (self.database and self.configured.is_first)
+
+    @property
+    def unix_time(self) -> float:
+        """The right time on the servers. The callers' clock does not take part in the days that pass."""
+        return time.time() + self.days_passed * 86400
 
     def url(self, host: str, database: str | None) -> str:
         if database is None:

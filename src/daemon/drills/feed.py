@@ -1,9 +1,10 @@
 """A follower of the settled sessions, as docs/cluster/netting.md describes it."""
 
+import json
 import random
 from dataclasses import dataclass, field
 from pathlib import Path
-from typing import Any
+from typing import NamedTuple
 
 from api import request
 from deployment import Deployment
@@ -12,11 +13,25 @@ from deployment import Deployment
 FOLLOWED = Path("followed.json")
 
 
+class Settled(NamedTuple):
+    number: int
+    id: str
+    # The keys of the movements that were not posted.
+    rejected: list[str]
+
+
 @dataclass
 class Follower:
     cursor: str = "0"
-    # The number and the id of each session.
-    sessions: list[list[Any]] = field(default_factory=list)
+    sessions: list[Settled] = field(default_factory=list)
+
+    @staticmethod
+    def load() -> "Follower":
+        cursor, sessions = json.loads(FOLLOWED.read_text())
+        return Follower(cursor, [Settled(*session) for session in sessions])
+
+    def save(self) -> None:
+        FOLLOWED.write_text(json.dumps([self.cursor, self.sessions]))
 
     def poll(self, deployment: Deployment) -> bool:
         """Asks any node once, and returns whether the follower is at the end of the feed."""
@@ -27,10 +42,12 @@ class Follower:
 
         if response.code == "HISTORY.CHANGED":
             resume = response.body.get("detail", {}).get("resume", 0)
-            self.sessions = [session for session in self.sessions if session[0] <= resume]
+            self.sessions = [session for session in self.sessions if session.number <= resume]
             self.cursor = str(resume)
         elif response.status == 200:
-            self.sessions += [[session["number"], session["session"]] for session in response.body["sessions"]]
+            for session in response.body["sessions"]:
+                rejected = [movement["key"] for movement in session["report"]["rejected"]]
+                self.sessions.append(Settled(session["number"], session["session"], rejected))
             self.cursor = str(response.body.get("cursor", response.body["next"]))
 
         return response.status == 200 and not response.body["sessions"]

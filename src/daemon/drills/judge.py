@@ -7,7 +7,7 @@ from typing import Any
 
 import books
 from assertions import always
-from books import Answer, Loss, Outcome, Payment
+from books import Answer, Loss, Outcome, Payment, Reading
 
 # The longest chain of timers: PostgreSQL ends the sessions of a lost node after 11 s, take-over readmits an unstable node after
 # 40 s, and a sweep settles what is left within 7 s. Scopes are served by other nodes during the second, so it does not add up.
@@ -63,6 +63,13 @@ def check_answers(entries: list[books.Entry], stored: dict[Payment, Outcome]) ->
         has_its_money = not payment.funded_by or is_firm(payment.funded_by)
         if payment.expected and has_its_money and outcome != Outcome.MISSING:
             always(outcome == payment.expected, "a payment is taken exactly if it is covered", payment=payment)
+
+    created_at = {payment.key: payment.created_at for payment in stored}
+    for reading in books.of_kind(Reading, entries):
+        is_void = any(loss.covers(created_at[reading.funded_by], reading.at) for loss in losses)
+        always(
+            is_void or reading.minor == reading.expected, "a balance has every acknowledged payment", reading=reading
+        )
 
     check_races({payment: outcome for payment, outcome in stored.items() if is_firm(payment.key)})
 

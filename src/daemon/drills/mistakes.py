@@ -9,6 +9,7 @@ import callers
 import nodes
 import servers
 from api import NO_RESPONSE, request
+from assertions import wait_for
 from deployment import Deployment
 from hosts import Host
 from payments import body_of, covered, new_key, note, path_of
@@ -44,6 +45,10 @@ def url_of_copy(deployment: Deployment, host: str) -> str:
 
 def roll_out_copy(deployment: Deployment) -> None:
     """Some nodes or all get the URL of an old copy."""
+    if not deployment.has_outdated_copy:
+        start_with_wrong_setting(deployment)
+        return
+
     hosts = random.sample(deployment.hosts, random.randint(1, len(deployment.hosts)))
     for host in hosts:
         nodes.stop_or_kill(host)
@@ -143,6 +148,27 @@ def point_at_standby(deployment: Deployment) -> None:
     servers.point_nodes_at(deployment, standby)
     sessions = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname <> 'postgres'"
     servers.administer(primary, sessions)
+
+    def have_noticed() -> bool:
+        return all(request(deployment, host, "GET", "/health/commit").status != 200 for host in deployment.hosts)
+
+    wait_for("a node that cannot commit fails its probe", have_noticed)
+    nodes.let_callers_work()
+    servers.point_nodes_at(deployment, primary)
+
+
+def set_wrong_clock(deployment: Deployment) -> None:
+    """The clock of the database, or of one node among several, is wrong for a while. That must not make any record old."""
+    host = Host(random.choice([deployment.servers[0], random.choice(deployment.hosts)]))
+    deployment.changes |= {"netting.archive.after_days": 1, "netting.archive.folder": "archive"}
+    deployment.save()
+
+    host.configure(unix_time=deployment.unix_time + random.choice([-2, 2, 72]) * 3600)
     nodes.let_callers_work()
 
-    servers.point_nodes_at(deployment, primary)
+    # A node looks for old records at its start.
+    restarted = random.choice([other for other in deployment.hosts if other != host.name])
+    nodes.stop_or_kill(restarted)
+    nodes.start(deployment, restarted)
+    nodes.let_callers_work()
+    host.configure(unix_time=deployment.unix_time)

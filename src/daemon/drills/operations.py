@@ -59,6 +59,9 @@ def change_settings(deployment: Deployment) -> None:
 
 def restore(deployment: Deployment) -> None:
     """Goes back to a backup, with `--accept-loss` either before the start or once the nodes refuse it."""
+    if not deployment.database and random.random() < 0.3:
+        return restore_without_state_folder(deployment)
+
     store = store_of(deployment)
     name, since = "nightly", deployment.nightly_backup_at
     if since is None or random.random() < 0.6:
@@ -73,7 +76,35 @@ def restore(deployment: Deployment) -> None:
 
     nodes.start_all(deployment)
     is_noticed |= nodes.resume_after_loss(deployment)
-    books.record(Loss(since, until, books.now(), is_noticed))
+    return books.record(Loss(since, until, books.now(), is_noticed))
+
+
+def restore_without_state_folder(deployment: Deployment) -> None:
+    """A node on SQLite then serves the older ledger, and has to report the loss."""
+    (host,) = deployment.hosts
+    store = store_of(deployment)
+    without_folder = {"store.state_folder": None}
+    deployment.has_outdated_copy, deployment.nightly_backup_at = False, None
+    deployment.save()
+
+    nodes.stop(host)
+    Host(host).run("rm -f state/position/*; sync state/position")
+    nodes.start(deployment, host, without_folder)
+    nodes.await_service(deployment)
+
+    since = books.now()
+    store.back_up("latest")
+    nodes.let_callers_work()
+    nodes.stop_or_kill(host)
+    store.restore("latest")
+    until = books.now()
+
+    nodes.start(deployment, host, without_folder)
+    nodes.await_service(deployment)
+    health = api.answer(deployment, host, "GET", "/health").body
+    lost = health["components"].get("store", {}).get("details", {}).get("lost_transactions", 0)
+    books.record(Loss(since, until, books.now(), is_noticed=lost > 0))
+    nodes.roll(deployment)
 
 
 def roll_back_and_upgrade(deployment: Deployment) -> None:
@@ -90,6 +121,7 @@ def roll_back_and_upgrade(deployment: Deployment) -> None:
     deployment.configured_for, deployment.changes = earlier.configured_for, earlier.changes
     deployment.store_secrets += earlier.store_secrets
     deployment.ledger_id, deployment.nightly_backup_at = earlier.ledger_id, None
+    deployment.has_outdated_copy = False
 
     store_of(deployment).restore("before-upgrade")
     for host in deployment.hosts:
@@ -195,7 +227,7 @@ def pass_two_days(deployment: Deployment) -> None:
     deployment.days_passed += 2
     deployment.save()
     for host in [*deployment.servers, *deployment.hosts, *["spare"] * deployment.is_cluster]:
-        Host(host).configure(unix_time=time.time() + deployment.days_passed * 86400)
+        Host(host).configure(unix_time=deployment.unix_time)
 
     # Releases that believe any clock answer 404.
     for host in deployment.hosts:

@@ -141,4 +141,7 @@ def look_up(deployment: Deployment, host: str, payment: Payment) -> Outcome | No
     """One attempt. `None` without an answer, or if the release has no such route."""
     asked_at = books.now()
     response = request(deployment, host, "GET", f"{path_of(payment)}/{payment.key}")
+    if response.status == 200:
+        legs = response.body.get("legs", payment.legs)
+        always(legs == payment.legs, "a lookup shows the legs that were sent", payment=payment, found=response.body)
     return note(payment, response.body, host, asked_at) if response.status == 200 or response.code else None

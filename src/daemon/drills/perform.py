@@ -34,6 +34,7 @@ PROCEDURES: dict[str, Callable[[Deployment], None]] = {
     "misplaced-file": mistakes.misplace_file,
     "wrong-setting": mistakes.start_with_wrong_setting,
     "read-only": mistakes.point_at_standby,
+    "wrong-clock": mistakes.set_wrong_clock,
     "damaged-balance": partial(damage.recover_from_damage, table="accounts"),
     "damaged-statement": partial(damage.recover_from_damage, table="lines"),
     "damaged-posting": partial(damage.recover_from_damage, table="postings"),

@@ -55,14 +55,14 @@ def as_root() -> Iterator[None]:
 
 
 def configure_machine(machine: dict[str, Any]) -> None:
-    """Applies what a reboot forgets: the operator's host names, and the days that have passed."""
+    """Applies what a reboot forgets: the operator's host names, and its changes of the clock."""
     with as_root():
         if "hosts" in machine:
             Path("/etc/hosts").write_text(machine["hosts"])
 
-        days_behind = round((machine.get("unix_time", 0) - time.time()) / 86400)
-        if days_behind > 0:
-            time.clock_settime(time.CLOCK_REALTIME, time.time() + days_behind * 86400)
+        # The operator changes clocks by whole hours, and no drill lasts for half of one.
+        if "unix_time" in machine and (hours := round((machine["unix_time"] - time.time()) / 3600)):
+            time.clock_settime(time.CLOCK_REALTIME, time.time() + hours * 3600)
 
 
 class Unit:
