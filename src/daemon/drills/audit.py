@@ -11,14 +11,14 @@ from typing import Any
 import books
 import judge
 import nodes
-from api import answer, call, request
+from api import answer, call
 from assertions import always, guarded, wait_for
 from books import Outcome, Payment
 from deployment import MINT, Deployment
 from feed import Follower, Settled
 from hosts import Host
 from install import pay_in_every_scope
-from payments import SCOPES, WALLETS, body_of, covered, look_up, outcome_of, path_of, send
+from payments import SCOPES, WALLETS, body_of, covered, look_up, outcome_of, path_of, send, try_to_send
 
 ISSUED = "platform:issuance"
 # The nodes run for as long as the audit takes, and that costs more CPU time than its calls do.
@@ -154,14 +154,10 @@ def statement(deployment: Deployment, account: str) -> list[Any]:
 
 def check_forwarding(deployment: Deployment) -> None:
     """Callers would follow a refusal to the owner, so they do not notice a node that never forwards."""
-
-    def is_accepted(host: str, payment: Payment) -> bool:
-        return request(deployment, host, "POST", path_of(payment), body_of(payment)).status == 200
-
     for payment in map(covered, SCOPES):
         send(payment)
         for host in deployment.hosts:
-            wait_for("every node forwards a movement", partial(is_accepted, host, payment))
+            wait_for("every node forwards a movement", partial(try_to_send, deployment, host, payment))
 
 
 def check_refusals(deployment: Deployment, outcomes: dict[Payment, Outcome]) -> None:

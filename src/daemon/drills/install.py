@@ -99,6 +99,8 @@ def main() -> None:
         send(new_payment(None, "external:bank", wallet, PLENTY, Outcome.POSTED))
     pay_in_every_scope()
     pin_ledger(deployment)
+    if not deployment.configured.is_first:
+        await_credit(deployment)
 
     deployment.nightly_backup_at = books.now()
     store_of(deployment).back_up("before-upgrade")

@@ -4,15 +4,14 @@ import random
 import time
 from contextlib import nullcontext
 
-import books
 import callers
 import nodes
 import servers
-from api import NO_RESPONSE, request
+from api import request
 from assertions import wait_for
 from deployment import Deployment
 from hosts import Host
-from payments import body_of, covered, new_key, note, path_of
+from payments import covered, new_key, try_to_send
 from stores import Postgres, Sqlite, store_of
 
 # A starting node waits up to 5 s for its peers before it trusts its store.
@@ -24,13 +23,7 @@ def overlook(deployment: Deployment, hosts: list[str]) -> None:
     deadline = time.monotonic() + random.uniform(*UNNOTICED_S)
     while time.monotonic() < deadline:
         time.sleep(1)
-        host = random.choice(hosts)
-        payment = covered(None)
-
-        asked_at = books.now()
-        response = request(deployment, host, "POST", path_of(payment), body_of(payment))
-        if response.status != NO_RESPONSE:
-            note(payment, response.body, host, asked_at)
+        try_to_send(deployment, random.choice(hosts), covered(None))
 
 
 def url_of_copy(deployment: Deployment, host: str) -> str:

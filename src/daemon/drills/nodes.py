@@ -12,6 +12,7 @@ from api import call, request
 from assertions import wait_for
 from deployment import PEER_NAME, Deployment
 from hosts import Host, Ran, run_here
+from payments import covered, try_to_send
 
 UNIT = "firedrilld"
 # The faults of a store for which docs/cluster/recovery.md prescribes `--accept-loss`.
@@ -145,10 +146,12 @@ def resume_after_loss(deployment: Deployment) -> bool:
     """Accepts whatever loss the nodes refuse, until all serve. Returns whether any has refused or reported one."""
     is_noticed = False
     began = time.monotonic()
+    probe = covered(None)
 
     def have_resumed() -> bool:
         nonlocal is_noticed
-        is_serving = not health(deployment)
+        # For a few seconds, the health of a node may still be that of the former store.
+        is_serving = not health(deployment) and all(try_to_send(deployment, host, probe) for host in deployment.hosts)
         for host in deployment.hosts:
             store = component(deployment, host, "store")
             is_noticed |= store.get("lost_transactions", 0) > 0

@@ -97,6 +97,13 @@ def next_host(deployment: Deployment, last: Response | None) -> str:
     return random.choice(named or deployment.hosts)
 
 
+def try_to_send(deployment: Deployment, host: str, payment: Payment) -> Response | None:
+    """One attempt. Returns the response only if it decides the payment."""
+    asked_at = books.now()
+    response = request(deployment, host, "POST", path_of(payment), body_of(payment))
+    return response if response.status != NO_RESPONSE and note(payment, response.body, host, asked_at) else None
+
+
 def send(payment: Payment) -> Response:
     """Repeats a payment under its key until it is decided."""
     response = None

@@ -75,8 +75,9 @@ def start_pgbouncer(server: str) -> None:
 def create_standby(server: str, primary: str) -> None:
     """Ends with the standby synchronous."""
     source = Postgres(primary, "postgres").address("postgres")
-    copy = f"pg_basebackup -D pgdata --no-manifest --checkpoint fast --write-recovery-conf --dbname {source}"
-    Host(server).run(f"rm -rf pgdata; {copy}")
+    copy = f"pg_basebackup -D pgdata --no-sync --no-manifest --checkpoint fast --write-recovery-conf --dbname {source}"
+    # One sync of the file system, where pg_basebackup would take 20 s to sync each file.
+    Host(server).run(f"rm -rf pgdata; {copy}; sync --file-system pgdata")
     start(server)
 
     set_synchronous(primary, True)

@@ -57,8 +57,10 @@ def as_root() -> Iterator[None]:
 def configure_machine(machine: dict[str, Any]) -> None:
     """Applies what a reboot forgets: the operator's host names, and its changes of the clock."""
     with as_root():
-        if "hosts" in machine:
-            Path("/etc/hosts").write_text(machine["hosts"])
+        # The disk may be full at a start, and mostly the file is still there.
+        hosts = Path("/etc/hosts")
+        if "hosts" in machine and hosts.read_text() != machine["hosts"]:
+            hosts.write_text(machine["hosts"])
 
         # The operator changes clocks by whole hours, and no drill lasts for half of one.
         if "unix_time" in machine and (hours := round((machine["unix_time"] - time.time()) / 3600)):
