@@ -8,7 +8,8 @@
 
 use std::collections::BTreeSet;
 use std::fs;
-use std::io::{self, Read as _, Seek as _};
+use std::io::{self, Read as _, Seek as _, SeekFrom};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::SystemTime;
@@ -39,7 +40,8 @@ pub(super) async fn begin_run(transaction: &mut SqliteConnection) -> Result<i64,
 struct Content {
     ledger: Option<i64>,
     has_money: bool,
-    has_stamp_table: bool,
+    /// The bytes of the file that hold the table `file_stamp`, if it has one.
+    stamp_page: Option<Range<u64>>,
     stamp: Option<StampRow>,
 }
 
@@ -47,7 +49,6 @@ struct Content {
 struct StampRow {
     run: i64,
     commits: i64,
-    latest: Vec<u8>,
 }
 
 impl Content {
@@ -67,13 +68,17 @@ impl Content {
                 .fetch_one(&mut *connection)
                 .await?;
         }
-        content.has_stamp_table = has_table("file_stamp");
-        if content.has_stamp_table {
-            let row = sqlx::query_as("SELECT run, commits, latest FROM file_stamp WHERE tag = $1")
+        if has_table("file_stamp") {
+            const PAGE: &str =
+                "SELECT rootpage, page_size FROM sqlite_schema, pragma_page_size WHERE name = 'file_stamp'";
+            let (number, size): (u64, u64) = sqlx::query_as(PAGE).fetch_one(&mut *connection).await?;
+            content.stamp_page = Some(number.saturating_sub(1) * size..number * size);
+
+            let row = sqlx::query_as("SELECT run, commits FROM file_stamp WHERE tag = $1")
                 .bind(&TAG[..])
                 .fetch_optional(connection)
                 .await?;
-            content.stamp = row.map(|(run, commits, latest)| StampRow { run, commits, latest });
+            content.stamp = row.map(|(run, commits)| StampRow { run, commits });
         }
         Ok(content)
     }
@@ -109,6 +114,18 @@ impl Seen {
         let mut header = [0; READ_VERSION + 1];
         let read = self.file.rewind().and_then(|()| self.file.read_exact(&mut header));
         read.is_ok() && header[READ_VERSION] == 2
+    }
+
+    /// Reads the latest stamp from the bytes of its page.
+    ///
+    /// A power loss in a checkpoint can tear that page, so that its header points to the wrong place for the row, and SQLite finds
+    /// none. The stamps always lie in the last sector, which is whole.
+    fn stamp_in(&mut self, page: &Range<u64>) -> Option<Stamp> {
+        let mut bytes = vec![0; usize::try_from(page.end - page.start).ok()?];
+        self.file.seek(SeekFrom::Start(page.start)).ok()?;
+        self.file.read_exact(&mut bytes).ok()?;
+
+        wal::stamps_in(&bytes).map(|[_previous, latest]| latest)
     }
 }
 
@@ -162,7 +179,7 @@ impl MainFile {
 
     /// Whether such a checkpoint explains a wrong stamp.
     async fn is_stamp_displaced(&self, content: &Content) -> bool {
-        let lacks_row = content.has_stamp_table && content.stamp.is_none();
+        let lacks_row = content.stamp_page.is_some() && content.stamp.is_none();
         self.may_be_partly_vacuumed() && (lacks_row || !self.is_intact().await)
     }
 
@@ -175,8 +192,11 @@ impl MainFile {
         // A file that is not intact by itself needs its log.
         let Some(alone) = self.content().await else { return false };
 
-        let stamp = alone.stamp.as_ref().map_or(&UNSTAMPED[..], |row| &row.latest);
-        let lacks_stamp = !log.is_empty() && !log.contains(stamp) && !self.is_stamp_displaced(&alone).await;
+        let stamp = match &alone.stamp_page {
+            Some(page) => self.seen.lock().await.stamp_in(page).unwrap_or(UNSTAMPED),
+            None => UNSTAMPED,
+        };
+        let lacks_stamp = !log.is_empty() && !log.contains(&stamp) && !self.is_stamp_displaced(&alone).await;
         if lacks_stamp || !self.seen.lock().await.is_in_wal_mode() {
             return true;
         }

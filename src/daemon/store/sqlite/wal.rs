@@ -28,6 +28,14 @@ pub(super) fn stamps(log: impl Read) -> io::Result<Option<BTreeSet<Stamp>>> {
     Ok(read(log)?.map(|committed| committed.stamps))
 }
 
+/// The previous and the latest stamp, if this is the page of `file_stamp`. The only row of a table lies at the end of its page.
+pub(super) fn stamps_in(page: &[u8]) -> Option<[Stamp; 2]> {
+    match page.as_chunks().0 {
+        [.., tag, previous, latest] if tag == TAG => Some([*previous, *latest]),
+        _ => None,
+    }
+}
+
 /// Whether the log rewrites the whole database, as `VACUUM` does.
 pub(super) fn has_every_page(log: impl Read) -> io::Result<bool> {
     Ok(read(log)?.is_some_and(|committed| committed.has_every_page))
@@ -66,12 +74,7 @@ fn read(mut log: impl Read) -> io::Result<Option<Committed>> {
             break;
         }
 
-        // The only row of a table lies at the end of its page.
-        if let [.., tag, previous, latest] = page.as_flattened().as_chunks().0
-            && tag == TAG
-        {
-            pending.extend([*previous, *latest]);
-        }
+        pending.extend(stamps_in(page.as_flattened()).into_iter().flatten());
 
         pages.insert(page_number);
         while pages.remove(&first_missing_page) {

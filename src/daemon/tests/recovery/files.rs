@@ -323,3 +323,40 @@ fn a_partial_checkpoint_after_a_vacuum_is_not_taken_for_another_file() {
     drop(daemon);
     assert_eq!(balance(&node.start(), "wallet:ann"), 3);
 }
+
+#[test]
+fn a_torn_checkpoint_is_not_taken_for_another_file() {
+    const SECTOR: usize = 512;
+
+    let node = Node::netting("files-torn", None);
+    let daemon = node.start();
+    assert_eq!(deposit(&daemon, "before", "wallet:ann"), 200);
+    daemon.stop();
+
+    // The next run counts from 0, so its row is shorter, and begins at another place in the page.
+    sql(&node.url, "UPDATE file_stamp SET commits = 1000000000");
+    let page_size: usize =
+        sql(&node.url, "SELECT CAST(page_size AS TEXT) FROM pragma_page_size")[0].parse().unwrap();
+    let daemon = node.start();
+    assert_eq!(deposit(&daemon, "after", "wallet:ann"), 200);
+    drop(daemon);
+
+    let crashed = Files::read(&node.dir, "node.db");
+    sql(&node.url, "PRAGMA wal_checkpoint");
+    let checkpointed = Files::read(&node.dir, "node.db").database.unwrap();
+
+    // Of every page, either only the first sector has reached the disk, or all others have.
+    for has_first_sector in [true, false] {
+        let mut torn = crashed.database.clone().unwrap();
+        let sectors = torn.chunks_mut(SECTOR).zip(checkpointed.chunks(SECTOR));
+        for (index, (old, new)) in sectors.enumerate() {
+            if (index * SECTOR).is_multiple_of(page_size) == has_first_sector {
+                old.copy_from_slice(new);
+            }
+        }
+
+        remove(&node.dir, &["node.db-shm"]);
+        Files { database: Some(torn), log: crashed.log.clone() }.put(&node.dir, true);
+        assert_eq!(balance(&node.start(), "wallet:ann"), 2);
+    }
+}
