@@ -342,7 +342,7 @@ fn a_torn_checkpoint_is_not_taken_for_another_file() {
     drop(daemon);
 
     let crashed = Files::read(&node.dir, "node.db");
-    sql(&node.url, "PRAGMA wal_checkpoint");
+    super::in_transaction(&node.url, "PRAGMA wal_checkpoint", || {});
     let checkpointed = Files::read(&node.dir, "node.db").database.unwrap();
 
     // Of every page, either only the first sector has reached the disk, or all others have.
