@@ -34,17 +34,17 @@ fn identities(report: &Value) -> Vec<String> {
 
 #[test]
 fn a_host_runs_one_procedure_at_a_time_and_other_commands_at_once() {
-    let step = |text: &str, keys: &str| {
+    // Each timeout is shorter than the wait in the queue.
+    let procedure = |name: &str| {
         format!(
-            "[[step]]\nat = '1s'\nrun = {{ on = 'operator', command = 'echo {text} begins; sleep 3'{keys} }}\n"
+            "[[procedure]]\nname = '{name}'\nrun = 'echo {name} begins; sleep 3'\ntimeout = '4s'\n\
+             [[step]]\nat = '1s'\nrun.procedure = '{name}'\n"
         )
     };
-    // Each timeout is shorter than the wait in the queue.
-    let queued = ", procedure = 'any', timeout = '4s'";
-    let steps =
-        [step("first", queued), step("second", queued), step("third", queued), step("plain", "")].concat();
+    let procedures = ["first", "second", "third"].map(procedure).concat();
+    let plain = "[[step]]\nat = '1s'\nrun = { on = 'operator', command = 'echo plain begins; sleep 3' }";
 
-    let run = Stack::new(&format!("[service.app]\n{IDLE}\n[client.operator]\n{steps}")).run(0);
+    let run = Stack::new(&format!("[service.app]\n{IDLE}\n[client.operator]\n{procedures}{plain}")).run(0);
 
     let mut begun = lines(&run, " begins");
     begun.retain(|line| !line.contains("echo") && !line.contains("drill"));
@@ -71,6 +71,25 @@ fn a_procedure_that_breaks_a_check_fails_its_own_cell_and_is_named_as_the_cause(
     assert_eq!(cell(&report, "harmless")["failed"], 0);
     assert_ne!(cell(&report, "harmless")["survived"], 0);
     assert_eq!(identities(&report), [r#"[{"target":"harmful","verb":"procedure"}]"#]);
+}
+
+#[test]
+fn a_finding_follows_edits_to_its_procedure() {
+    let stack = stack(&[("compact", "touch lost")], "[ ! -e lost ]");
+    let report = stack.json("fuzz stack.toml --seeds 0..7 --keep kept", 1);
+    let finding = report["failures"][0]["found"]["name"].as_str().unwrap();
+    let run = format!("run kept/{finding}.toml");
+    let buggy = stack.read("stack.toml");
+
+    let stack = stack.with("stack.toml", &buggy.replace("touch lost", "true"));
+    assert_eq!(stack.call(&run).0, 0);
+
+    let stack = stack.with("stack.toml", &buggy.replace("touch lost", "echo again >lost"));
+    assert_eq!(stack.call(&run).0, 1);
+
+    let (code, _, errors) = stack.with("stack.toml", &buggy.replace("'compact'", "'other'")).call(&run);
+    assert_eq!(code, 2);
+    assert!(errors.contains("unknown procedure `compact`"), "{errors}");
 }
 
 #[tier::ci]
@@ -108,6 +127,10 @@ fn a_procedure_needs_a_name_of_its_own_and_one_host() {
         (procedure("name = 'a'").repeat(2), "two procedures are called `a`"),
         (procedure("name = 'two words'"), "`name`"),
         (procedure(""), "`name`"),
+        (
+            procedure("name = 'a'\n[[step]]\nat = '1s'\nrun = { procedure = 'a', command = 'ls' }"),
+            "comes from",
+        ),
         (procedure("name = 'a'\non = 'app'"), "name one of them, such as \"app-0\""),
         (procedure("name = 'a'\non = 'ap'"), "unknown"),
     ];

@@ -28,8 +28,13 @@ class Release:
 
     @property
     def is_first(self) -> bool:
-        """0.1.0 needs IP addresses, has no `/health/netting`, and cannot issue on PostgreSQL."""
+        """0.1.0 needs IP addresses, and cannot issue on PostgreSQL."""
         return not self.has_setting("store.secret")
+
+    @property
+    def is_before_0_1_2(self) -> bool:
+        """These have no `/health/netting`, no cursors in the feed, and no support for PgBouncer."""
+        return "--repair" not in self.flags
 
 
 @dataclass
@@ -107,8 +112,7 @@ class Deployment:
         if database is None:
             return "sqlite:data/firedrill.db"
 
-        # One node goes through PgBouncer, which 0.1.2 was the first to support.
-        is_pooled = host == "node-2" and "--repair" in self.configured.flags
+        is_pooled = host == "node-2" and not self.configured.is_before_0_1_2
         return f"postgres://drill@{PRIMARY}:{6432 if is_pooled else 5432}/{database}"
 
     def settings(self, host: str) -> dict[str, Any]:

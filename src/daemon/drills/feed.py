@@ -35,8 +35,7 @@ class Follower:
 
     def poll(self, deployment: Deployment) -> bool:
         """Asks any node once, and returns whether the follower is at the end of the feed."""
-        # Releases before 0.1.2 know no cursor.
-        parameter = "cursor" if "--repair" in deployment.configured.flags else "after"
+        parameter = "after" if deployment.configured.is_before_0_1_2 else "cursor"
         host = random.choice(deployment.hosts)
         response = request(deployment, host, "GET", f"/netting/settled?{parameter}={self.cursor}")
 

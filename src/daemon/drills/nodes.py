@@ -112,7 +112,7 @@ def await_ready(deployment: Deployment, hosts: list[str]) -> None:
 
 def health(deployment: Deployment) -> dict[str, Any]:
     """Why nodes are out of service."""
-    probes = ["/health/ready"] if deployment.configured.is_first else ["/health/netting", "/health/ready"]
+    probes = ["/health/ready"] if deployment.configured.is_before_0_1_2 else ["/health/netting", "/health/ready"]
     failing = {}
     for host in deployment.hosts:
         responses = (request(deployment, host, "GET", probe) for probe in probes)

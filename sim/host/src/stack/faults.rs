@@ -198,7 +198,8 @@ pub(super) const VERBS: &[Verb] = &[
             key(
                 "procedure",
                 Kind::TEXT,
-                "Names the command as a procedure. It waits until the host's earlier procedures have ended.",
+                "Instead of `on`, `command` and `timeout`: the name of a [[procedure]]. It waits until the host's \
+                 earlier procedures have ended.",
             ),
         ],
         words: "run on {on}: {command}",

@@ -7,6 +7,7 @@ use std::collections::BTreeSet;
 use firedrill_world::HostIx;
 
 use super::args::{Args, Target, Value};
+use super::stack::KEYS_OF_PROCEDURE;
 use super::verb::{Objection, Verb};
 use crate::model::file::{Form, Key, Written, list};
 use crate::model::ordering::Gather;
@@ -106,6 +107,9 @@ impl Action {
     pub fn written<'n>(&self, name: impl Fn(HostIx) -> &'n str) -> Written {
         let given = |key: &Key| Some((key.name.to_owned(), written(key, self.args.0.get(key.name)?, &name)));
         let mut values: Vec<(String, Written)> = self.verb.keys.iter().filter_map(given).collect();
+        if self.procedure().is_some() {
+            values.retain(|(key, _)| !KEYS_OF_PROCEDURE.contains(&key.as_str()));
+        }
         match self.verb.alone() {
             Some(alone) if values.len() == 1 && values[0].0 == alone.name => values.remove(0).1,
             _ => Written::Table(values),

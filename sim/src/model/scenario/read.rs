@@ -136,7 +136,10 @@ pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) 
     hosts.splice(listed..listed, others);
     check_overridden_hosts(overrides, &hosts, problems);
 
-    let tables = top.tables("step", problems);
+    let written = top.tables("step", problems);
+    let completed: Vec<Table> =
+        written.iter().map(|(_, step)| stack.with_procedure(step, problems)).collect();
+    let tables: Vec<_> = written.iter().map(|(span, _)| *span).zip(&completed).collect();
     let names = hosts.iter().map(|host| host.name.clone()).collect();
     let mut scope =
         Scope { words, hosts: names, stack, later, steps: ids(&tables, problems), time_limit: None };

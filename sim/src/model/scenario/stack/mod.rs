@@ -7,6 +7,7 @@ mod defaults;
 mod faults;
 mod keys;
 mod nodes;
+mod procedures;
 mod read;
 mod write;
 
@@ -23,6 +24,7 @@ pub use self::faults::{FaultVerb, Faults};
 pub use self::keys::START_WITHIN;
 pub(crate) use self::keys::{TOP_OF_PROGRAMS, WORKLOADS};
 pub(crate) use self::nodes::{Surroundings, refuse_misplaced_setup};
+pub(crate) use self::procedures::KEYS_OF_PROCEDURE;
 pub(crate) use self::read::{read, sections};
 pub(super) use self::write::{source, write_sections};
 pub use super::compose::{Composed, Condition, VolumeCopy, canonical_source};

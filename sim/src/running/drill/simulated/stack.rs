@@ -171,7 +171,14 @@ impl<S: System> Simulated<'_, S> {
         }
         for Firing { step, .. } in firings.iter().filter(|firing| !firing.acted) {
             let action = &self.scenario.steps[step.0].action;
-            if action.is("run") && !action.args.truth("may_fail") {
+            if !action.is("run") || action.args.truth("may_fail") {
+                continue;
+            }
+
+            if let Some(name) = action.procedure() {
+                let why = "never came to its end, because the program of its host did; run it on a client";
+                self.basis.miss("command", format!("the procedure `{name}` {why}"));
+            } else {
                 let why = "never came to its end, as its host was down or went down; if that is meant, add may_fail = true";
                 self.basis.miss("command", format!("that of step {} {why}", step.0 + 1));
             }
