@@ -219,7 +219,9 @@ impl Ledger {
             if let Some((slot, writes)) = group.counted.take() {
                 self.position.known().writes.raise(slot, writes);
             }
-            file.check_content().await
+            file.check_content().await?;
+            file.note_commit().await;
+            Ok::<(), sqlx::Error>(())
         };
         if let Err(why) = commit.await {
             return state.fail(Failure::from(why).to_string()).await;

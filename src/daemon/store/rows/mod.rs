@@ -74,6 +74,11 @@ pub(in crate::store) trait Database: fmt::Debug + Send + Sync + 'static {
         async { None }
     }
 
+    /// Called after a commit has succeeded, before that turn ends.
+    fn note_commit(&self) -> impl Future<Output = ()> + Send {
+        async {}
+    }
+
     /// Begins a transaction with this statement.
     fn begin_with(
         &mut self,
@@ -274,7 +279,10 @@ impl<D: Database> Rows<D> {
         if batch.is_empty() {
             notes::ask(sql).await?;
         }
-        Ok(sql.commit().await?)
+        sql.commit().await?;
+
+        self.database.note_commit().await;
+        Ok(())
     }
 
     /// Whether all of a batch exists. An empty one never does: it asks whether the disk accepts a write.

@@ -113,6 +113,8 @@ impl File {
             seals,
             claim: Arc::new(Claim::on(path)?),
         };
+        // A sync may have failed in an earlier process.
+        file.claim.main.evict_cache().await;
         file.check_with_log().await?;
 
         let moved = async { Moved::read(file.connection().await?).await }.await;
@@ -273,19 +275,32 @@ impl File {
         ))))
     }
 
+    /// Call it after a commit has succeeded, while it is still this writer's [turn](File::turn_to_write).
+    pub(in crate::store) async fn note_commit(&self) {
+        self.claim.main.note_commit().await;
+    }
+
     async fn is_overwritten(&self) -> bool {
         self.claim.main.look().await;
         self.claim.main.is_overwritten()
     }
 
     /// Closes the connection: with the last one, the log is copied into the file and removed.
+    ///
+    /// Every failure ends here, so this is also where the pages of a failed sync leave the cache.
     pub(crate) async fn disconnect(&mut self) {
-        if !self.is_overwritten().await
-            && let Some((connection, _)) = self.connected.take()
-            && let Err(why) = connection.close().await
-        {
+        if self.is_overwritten().await {
+            return;
+        }
+        let Some((connection, _)) = self.connected.take() else { return };
+
+        // While this connection is open, no other one recovers the log.
+        self.claim.main.evict_cache().await;
+        if let Err(why) = connection.close().await {
             warn!(file = %self.path().display(), %why, "the file was not closed cleanly; its log stays");
         }
+        // Closing may have tried a checkpoint, and does not report its failure.
+        self.claim.main.evict_cache().await;
     }
 
     /// Like [`File::disconnect`], but does not wait until the connection is closed.

@@ -82,6 +82,10 @@ impl Database for File {
         Self::turn_to_write(self).await
     }
 
+    async fn note_commit(&self) {
+        Self::note_commit(self).await;
+    }
+
     async fn disconnect(&mut self) {
         Self::disconnect(self).await;
     }

@@ -214,6 +214,22 @@ impl MainFile {
     pub(super) async fn watch(&self, run: i64) {
         self.seen.lock().await.run = Some(run);
         self.look().await;
+        self.note_commit().await;
+    }
+
+    /// Call it after a commit has succeeded, before another writer can begin. From then on, the log has to contain that commit.
+    pub(super) async fn note_commit(&self) {
+        let mut seen = self.seen.lock().await;
+        let _has_no_log = fs::File::open(&self.log).and_then(|log| seen.log.advance(&log));
+    }
+
+    /// Drops the file and its log from the page cache, so that they read as the disk has them.
+    ///
+    /// After a failed sync, Linux marks the pages as clean, and never writes them. If SQLite recovered a transaction from those, it
+    /// would append later ones behind a hole in the log, and a power loss would take them all.
+    pub(super) async fn evict_cache(&self) {
+        evict(&self.seen.lock().await.file);
+        fs::File::open(&self.log).iter().for_each(evict);
     }
 
     /// Checks whether another database was copied over the file or its log. That keeps the inode, so SQLite does not notice it.
@@ -224,7 +240,7 @@ impl MainFile {
         }
 
         // Between two checkpoints, an older copy differs only in its log. SQLite holds no locks on that file.
-        if matches!(fs::File::open(&self.log).and_then(|log| seen.log.advance(&log)), Ok(false)) {
+        if matches!(fs::File::open(&self.log).and_then(|log| seen.log.is_gone(&log)), Ok(true)) {
             seen.modified = None;
             return self.is_overwritten.store(true, Ordering::SeqCst);
         }
@@ -256,3 +272,12 @@ impl MainFile {
         self.is_overwritten.load(Ordering::SeqCst)
     }
 }
+
+#[cfg(target_os = "linux")]
+fn evict(file: &fs::File) {
+    // Only a file system without a page cache refuses this advice.
+    let _has_no_cache = rustix::fs::fadvise(file, 0, None, rustix::fs::Advice::DontNeed);
+}
+
+#[cfg(not(target_os = "linux"))]
+const fn evict(_: &fs::File) {}

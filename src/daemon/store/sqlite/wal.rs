@@ -90,7 +90,7 @@ fn read(mut log: impl Read) -> io::Result<Option<Committed>> {
     Ok(committed)
 }
 
-/// The latest commit that was seen in a log which is in use.
+/// The latest commit that this process has made in a log which is in use.
 ///
 /// SQLite draws new salts whenever it restarts the log, and copies them into each frame. Until then, the log only grows.
 #[derive(Debug, Default)]
@@ -100,36 +100,31 @@ pub(super) struct Tail {
 }
 
 impl Tail {
-    /// Moves on to the latest commit. Returns false if an earlier one is gone, because an older copy has overwritten the log.
-    pub(super) fn advance(&mut self, log: &File) -> io::Result<bool> {
-        const HEADER_BYTES: u64 = 32;
-        const FRAME_HEADER_BYTES: u64 = 24;
+    /// Whether the log has lost that commit, because an older copy has overwritten it.
+    pub(super) fn is_gone(&self, log: &File) -> io::Result<bool> {
+        let Some(header) = words_at(log, 0)? else { return Ok(false) };
+        if self.frames == 0 || header[4..] != self.salts || is_commit(log, header, self.frames)?.is_some() {
+            return Ok(false);
+        }
 
-        let Some(header @ [_, _, page_size, _, salt_1, salt_2]) = words_at(log, 0)? else {
-            return Ok(true);
-        };
+        // Another connection may have restarted the log just now.
+        Ok(words_at(log, 0)? == Some(header))
+    }
+
+    /// Moves on to the latest commit. That has to be synced: the frames of a failed sync can vanish without any copy.
+    pub(super) fn advance(&mut self, log: &File) -> io::Result<()> {
+        let Some(header @ [.., salt_1, salt_2]) = words_at(log, 0)? else { return Ok(()) };
         let salts = [salt_1, salt_2];
         if salts != self.salts {
             *self = Self { salts, frames: 0 };
         }
 
-        // Frames are numbered from 1. None if the log has not reached this one.
-        let is_commit = |number: u64| -> io::Result<Option<bool>> {
-            let offset = HEADER_BYTES + (number - 1) * (FRAME_HEADER_BYTES + u64::from(page_size));
-            let frame = words_at(log, offset)?.filter(|frame| frame[2..4] == salts);
-            Ok(frame.map(|[_, pages_after_commit, ..]| pages_after_commit > 0))
-        };
-        if self.frames > 0 && is_commit(self.frames)?.is_none() {
-            // Another connection may have restarted the log just now.
-            return Ok(words_at(log, 0)? != Some(header));
-        }
-
-        // This runs around every transaction, so it is an exponential search instead of a read of each frame.
+        // This runs after every transaction, so it is an exponential search instead of a read of each frame.
         let mut last = self.frames;
         let mut step = 1;
         let mut has_overshot = false;
         while step > 0 {
-            let frame = is_commit(last + step)?;
+            let frame = is_commit(log, header, last + step)?;
             has_overshot |= frame.is_none();
             if frame.is_some() {
                 last += step;
@@ -139,8 +134,19 @@ impl Tail {
             }
             step = if has_overshot { step / 2 } else { step * 2 };
         }
-        Ok(true)
+        Ok(())
     }
+}
+
+/// Whether the frame with this number, counted from 1, ends a transaction. None if the log has not reached it.
+fn is_commit(log: &File, header: [u32; 6], number: u64) -> io::Result<Option<bool>> {
+    const HEADER_BYTES: u64 = 32;
+    const FRAME_HEADER_BYTES: u64 = 24;
+
+    let [_, _, page_size, _, salts @ ..] = header;
+    let offset = HEADER_BYTES + (number - 1) * (FRAME_HEADER_BYTES + u64::from(page_size));
+    let frame = words_at(log, offset)?.filter(|frame| frame[2..4] == salts);
+    Ok(frame.map(|[_, pages_after_commit, ..]| pages_after_commit > 0))
 }
 
 /// None if the log ends before them.
@@ -216,7 +222,9 @@ mod tests {
             let mut tail = Tail::default();
             for (commits, has_grown) in [(commits, true), (commits - 1, false), (12, true)] {
                 fs::write(dir.join("tail"), &log[..32 + commits * 2 * (24 + 4_096)]).unwrap();
-                assert_eq!(tail.advance(&fs::File::open(dir.join("tail")).unwrap()).unwrap(), has_grown);
+                let log = fs::File::open(dir.join("tail")).unwrap();
+                assert_eq!(tail.is_gone(&log).unwrap(), !has_grown);
+                tail.advance(&log).unwrap();
             }
         }
 
