@@ -5,6 +5,7 @@ import json
 import ssl
 import threading
 from functools import cache
+from pathlib import Path
 from typing import Any, NamedTuple
 
 from assertions import always, wait_for
@@ -35,15 +36,16 @@ _connections = Connections()
 
 
 @cache
-def tls_context() -> ssl.SSLContext:
-    return ssl.create_default_context(cafile="ca.crt")
+def tls_context(authorities: str) -> ssl.SSLContext:
+    return ssl.create_default_context(cadata=authorities)
 
 
 def connect(host: str, has_tls: bool) -> http.client.HTTPConnection:
     connection = http.client.HTTPConnection(host, 3000, timeout=TIMEOUT_S)
     connection.connect()
     if has_tls:
-        connection.sock = tls_context().wrap_socket(connection.sock, server_hostname=PEER_NAME)
+        context = tls_context(Path("ca.crt").read_text())
+        connection.sock = context.wrap_socket(connection.sock, server_hostname=PEER_NAME)
     return connection
 
 

@@ -253,6 +253,7 @@ def main() -> None:
     check_feed(deployment, {key for key in posted_movements if key not in archived})
     check_issuance(deployment, entries)
     check_store(deployment)
+    judge.check_refusals(entries, deployment.installed_at)
     judge.check_delays(entries)
     print(f"{len(outcomes)} payments agree with the books")
 

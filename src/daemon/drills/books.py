@@ -17,6 +17,8 @@ class Outcome(StrEnum):
     REJECTED = "rejected"
     # A lookup has found no such key.
     MISSING = "missing"
+    # Every attempt was refused with a code that says that nothing was done, and the caller has given up.
+    UNSENT = "unsent"
 
 
 @dataclass(frozen=True)
@@ -52,6 +54,15 @@ class Answer:
 
 
 @dataclass(frozen=True)
+class Refusal:
+    """A node has asked a caller to try again."""
+
+    code: str
+    host: str
+    at: float
+
+
+@dataclass(frozen=True)
 class Reading:
     """The balance of a purse, at a time when the callers know what it has to be."""
 
@@ -75,6 +86,8 @@ class Loss:
     is_noticed: bool
     # If not, only issuance rows were given up.
     has_payments: bool = True
+    # Whether an acknowledged eviction was given up.
+    has_eviction: bool = False
 
     def covers(self, asked_at: float, answered_at: float) -> bool:
         return self.since <= answered_at and asked_at <= self.until
@@ -101,12 +114,14 @@ class Procedure:
     """Each has an entry when it begins, and another when it has ended."""
 
     name: str
+    # Whether the manual promises that callers notice nothing of it.
+    is_seamless: bool
     began_at: float
     ended_at: float | None = None
 
 
-Entry = Payment | Answer | Reading | Loss | Ageing | Supply | Procedure
-KINDS = {kind.__name__: kind for kind in (Payment, Answer, Reading, Loss, Ageing, Supply, Procedure)}
+Entry = Payment | Answer | Refusal | Reading | Loss | Ageing | Supply | Procedure
+KINDS = {kind.__name__: kind for kind in (Payment, Answer, Refusal, Reading, Loss, Ageing, Supply, Procedure)}
 E = TypeVar("E", bound=Entry)
 
 

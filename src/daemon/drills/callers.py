@@ -15,7 +15,7 @@ from assertions import guarded
 from books import Outcome, Payment, Reading, Supply
 from deployment import Deployment
 from feed import Follower
-from payments import SCOPES, WALLETS, covered, look_up, new_key, new_payment, send, send_batch
+from payments import SCOPES, WALLETS, covered, look_up, new_key, new_payment, send, send_batch, send_or_give_up
 
 CALLERS = 2
 # The operator creates the first file to hold new calls back, and locks the second to wait for those in flight.
@@ -70,7 +70,7 @@ def read_purse(filling: Payment, expected: int) -> None:
 
 def pay_and_look_up() -> None:
     payment = covered(any_scope())
-    send(payment)
+    send_or_give_up(payment)
 
     deployment = Deployment.load()
     look_up(deployment, random.choice(deployment.hosts), payment)

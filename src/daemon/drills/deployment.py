@@ -63,6 +63,8 @@ class Deployment:
     # Whether every node knows that the copy of that backup is outdated.
     has_outdated_copy: bool = True
     days_passed: int = 0
+    # When the set-up ended.
+    installed_at: float = 0
 
     @staticmethod
     def load(file: Path = FILE) -> "Deployment":

@@ -83,8 +83,7 @@ def install_previous_release() -> Deployment:
         servers.create_standby(deployment.servers[1], deployment.servers[0])
         for server in deployment.servers:
             servers.start_pgbouncer(server)
-        nodes.create_authority()
-        nodes.prepare(deployment, "spare")
+        Path("ca.crt").write_text(nodes.create_authority())
 
     for host in hosts:
         nodes.prepare(deployment, host)
@@ -122,6 +121,10 @@ def main() -> None:
     store_of(deployment).copy_of("nightly")
     pay_in_every_scope()
     nodes.let_callers_work()
+
+    if deployment.has_takeover:
+        nodes.await_list(deployment, "every node has its scopes", list(deployment.nodes.values()))
+    deployment.installed_at = books.now()
     deployment.save()
 
 

@@ -7,7 +7,7 @@ from typing import Any
 
 import books
 from assertions import always
-from books import Answer, Loss, Outcome, Payment, Reading
+from books import Answer, Loss, Outcome, Payment, Reading, Refusal
 
 # The longest chain of timers: PostgreSQL ends the sessions of a lost node after 11 s, take-over readmits an unstable node after
 # 40 s, and a sweep settles what is left within 7 s. Scopes are served by other nodes during the second, so it does not add up.
@@ -44,7 +44,10 @@ def check_answers(entries: list[books.Entry], stored: dict[Payment, Outcome]) ->
         return not any(losses_of(answer) for answer in answers[key])
 
     for payment, outcome in stored.items():
-        decided = [answer for answer in answers[payment.key] if answer.outcome != Outcome.MISSING]
+        is_given_up = any(answer.outcome == Outcome.UNSENT for answer in answers[payment.key])
+        always(not is_given_up or outcome == Outcome.MISSING, "a call that was not sent has no effect", payment=payment)
+
+        decided = [answer for answer in answers[payment.key] if answer.outcome not in (Outcome.MISSING, Outcome.UNSENT)]
         for answer in decided:
             if agrees(answer.outcome, outcome):
                 continue
@@ -63,6 +66,10 @@ def check_answers(entries: list[books.Entry], stored: dict[Payment, Outcome]) ->
         has_its_money = not payment.funded_by or is_firm(payment.funded_by)
         if payment.expected and has_its_money and outcome != Outcome.MISSING:
             always(outcome == payment.expected, "a payment is taken exactly if it is covered", payment=payment)
+
+    for loss in losses:
+        is_excused = loss.is_noticed or may_go_unnoticed(loss)
+        always(is_excused or not loss.has_eviction, "a loss is refused or reported", loss=loss)
 
     created_at = {payment.key: payment.created_at for payment in stored}
     for reading in books.of_kind(Reading, entries):
@@ -83,6 +90,18 @@ def check_races(firm: dict[Payment, Outcome]) -> None:
         always(
             not has_all_rivals or spent == filling.minor, "a purse is spent exactly once", purse=filling, spent=spent
         )
+
+
+def check_refusals(entries: list[books.Entry], began_at: float) -> None:
+    """Until the first fault, or the first procedure that may disturb callers, only money that is still pending holds a call up."""
+    disturbances = [fault["unix_at"] for fault in faults()]
+    disturbances += [one.began_at for one in books.of_kind(books.Procedure, entries) if not one.is_seamless]
+    calm_until = min(disturbances, default=books.now())
+
+    refusals = [refusal for refusal in books.of_kind(Refusal, entries) if began_at < refusal.at < calm_until]
+    # A recovery may close a session under a caller, and without forwarding a node names the owner.
+    needless = [one for one in refusals if one.code not in ("FUNDS.PENDING", "SESSION.SETTLED", "SESSION.MISROUTED")]
+    always(not needless, "an undisturbed node refuses no call", refusals=needless[:3])
 
 
 def check_delays(entries: list[books.Entry]) -> None:

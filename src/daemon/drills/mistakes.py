@@ -69,7 +69,7 @@ def start_stranger(deployment: Deployment) -> None:
     if random.random() < 0.6:
         mistakes["cluster.cluster_name"] = "mistyped"
 
-    Host("spare").write(nodes.credentials(deployment))
+    nodes.prepare(deployment, "spare")
     nodes.start(deployment, "spare", mistakes)
     overlook(deployment, ["spare"])
 

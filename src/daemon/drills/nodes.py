@@ -12,7 +12,7 @@ from api import call, request
 from assertions import wait_for
 from deployment import PEER_NAME, Deployment
 from hosts import Host, Ran, run_here
-from payments import covered, try_to_send
+from payments import covered, new_key, try_to_send
 
 UNIT = "firedrilld"
 # The faults of a store for which docs/cluster/recovery.md prescribes `--accept-loss`.
@@ -31,6 +31,10 @@ def has_flag(deployment: Deployment, host: str, flag: str) -> bool:
 def maintain(deployment: Deployment, host: str, arguments: str) -> str:
     """Runs a maintenance command that has to succeed."""
     print(f"operator: firedrilld {arguments} on {host}")
+
+    # Somebody interrupts it, and runs it again. The operator needs the output of `--accept-loss`, though.
+    if arguments != "--accept-loss" and random.random() < 0.5:
+        Host(host).try_to_run(f"timeout -s KILL {random.uniform(0.01, 1):.3f} {command(deployment, host, arguments)}")
     return Host(host).run(command(deployment, host, arguments))
 
 
@@ -40,18 +44,25 @@ def try_to_maintain(deployment: Deployment, host: str, arguments: str) -> Ran:
     return ran
 
 
-def create_authority() -> None:
-    run_here(f"{NEW_KEY} -days 3650 -subj /CN=ca -keyout ca.key -out ca.crt -addext keyUsage=keyCertSign")
+def create_authority() -> str:
+    """Returns the certificate of a new CA, which signs from now on. Nodes and callers trust those in `ca.crt`."""
+    files = "-keyout signer.key -out signer.crt"
+    run_here(f"{NEW_KEY} -days 3650 -subj /CN=ca-{new_key()} {files} -addext keyUsage=keyCertSign")
+    return Path("signer.crt").read_text()
 
 
 def new_certificate() -> dict[str, str]:
+    files = "-keyout node.key -out node.crt -CA signer.crt -CAkey signer.key"
     extensions = f"-addext basicConstraints=CA:FALSE -addext subjectAltName=DNS:{PEER_NAME}"
-    run_here(f"{NEW_KEY} -days 365 -subj /CN=node -keyout node.key -out node.crt -CA ca.crt -CAkey ca.key {extensions}")
-    return {name: Path(name).read_text() for name in ["ca.crt", "node.key", "node.crt"]}
+    run_here(f"{NEW_KEY} -days 365 -subj /CN=node {files} {extensions}")
+    return {name: Path(name).read_text() for name in ["node.key", "node.crt"]}
 
 
 def credentials(deployment: Deployment) -> dict[str, str]:
-    return {"secrets": "\n".join(deployment.cluster_secrets), "write.tokens": "\n".join(deployment.tokens)}
+    files = {"secrets": "\n".join(deployment.cluster_secrets), "write.tokens": "\n".join(deployment.tokens)}
+    if deployment.is_cluster:
+        files["ca.crt"] = Path("ca.crt").read_text()
+    return files
 
 
 def prepare(deployment: Deployment, host: str) -> None:
@@ -169,6 +180,19 @@ def resume_after_loss(deployment: Deployment) -> bool:
 
     wait_for("nodes resume once their loss is accepted", have_resumed, lambda: health(deployment))
     return is_noticed
+
+
+def await_list(deployment: Deployment, name: str, expected: list[str]) -> None:
+    """Waits until the expected nodes place scopes on just themselves."""
+
+    def lists() -> list[object]:
+        hosts = [host for host, node in deployment.nodes.items() if node in expected]
+        return [request(deployment, host, "GET", "/netting/nodes").body for host in hosts]
+
+    def is_expected(body: object) -> bool:
+        return isinstance(body, dict) and sorted(body.get("nodes", [])) == sorted(expected)
+
+    wait_for(name, lambda: all(map(is_expected, lists())), lists)
 
 
 def await_settled(deployment: Deployment) -> None:

@@ -155,15 +155,17 @@ def replace_store_secret(deployment: Deployment) -> None:
 
 
 def rotate_credentials(deployment: Deployment) -> None:
-    """Replaces the cluster secret, the token and the certificates in their files, while the nodes run."""
+    """Replaces the cluster secret, the token, the CA and the certificates in their files, while the nodes run."""
     old_secret, new_secret = deployment.cluster_secrets[0], f"cluster-secret-{new_key()}"
     old_token, new_token = deployment.tokens[0], f"write-token-{new_key()}"
+    authorities = Path("ca.crt")
+    new_authority = nodes.create_authority() if deployment.is_cluster else ""
 
-    def distribute(secrets: list[str], tokens: list[str]) -> None:
-        deployment.cluster_secrets, deployment.tokens = secrets, tokens
-        for host in deployment.hosts:
-            Host(host).write(nodes.credentials(deployment))
+    def distribute(hosts: list[str], files: dict[str, str]) -> None:
+        for host in hosts:
+            Host(host).write(nodes.credentials(deployment) | files)
         deployment.save()
+        time.sleep(REREAD_S)
 
     def await_status(name: str, token: str, status: int) -> None:
         def statuses() -> set[int]:
@@ -171,21 +173,28 @@ def rotate_credentials(deployment: Deployment) -> None:
 
         wait_for(name, lambda: statuses() == {status}, statuses)
 
-    distribute([old_secret, new_secret], [old_token, new_token])
-    certificate = nodes.new_certificate() if deployment.has_tls else {}
-    for host in deployment.hosts:
-        # A node that starts between the two files cannot, and is started again.
-        Host(host).write(certificate)
+    deployment.cluster_secrets, deployment.tokens = [old_secret, new_secret], [old_token, new_token]
+    with authorities.open("a") as file:
+        file.write(new_authority)
+    distribute(deployment.hosts, {})
     await_status("a new token is accepted", new_token, 200)
 
-    distribute([new_secret, old_secret], [new_token, old_token])
-    time.sleep(REREAD_S if deployment.is_cluster else api.TIMEOUT_S)
-
-    distribute([new_secret], [new_token])
-    await_status("a removed token is refused", old_token, 401)
+    # One node goes first, so that old and new credentials meet.
+    deployment.cluster_secrets, deployment.tokens = [new_secret, old_secret], [new_token, old_token]
+    certificate = nodes.new_certificate() if deployment.has_tls else {}
+    first, *others = random.sample(deployment.hosts, len(deployment.hosts))
+    distribute([first], certificate)
+    if others:
+        distribute(others, certificate)
     if certificate:
-        renewed = ssl.PEM_cert_to_DER_cert(Path("node.crt").read_text())
+        renewed = ssl.PEM_cert_to_DER_cert(certificate["node.crt"])
         wait_for("a renewed certificate is served", lambda: all(served(host) == renewed for host in deployment.hosts))
+
+    deployment.cluster_secrets, deployment.tokens = [new_secret], [new_token]
+    Path("ca.partial").write_text(new_authority)
+    Path("ca.partial").rename(authorities)
+    distribute(deployment.hosts, {})
+    await_status("a removed token is refused", old_token, 401)
 
 
 def served(host: str) -> bytes | None:
@@ -213,7 +222,7 @@ def archive(deployment: Deployment) -> None:
 
             # A node archives at its start, and then once a minute.
             if is_first_day:
-                nodes.roll(deployment)
+                restart_to_archive(deployment)
             wait_for("old records are archived", lambda: not store.select("SELECT key FROM movements LIMIT 1"))
 
         for host in deployment.hosts:
@@ -221,6 +230,20 @@ def archive(deployment: Deployment) -> None:
                 'for file in archive/*.jsonl; do [ ! -e "$file" ] || gzip --force --synchronous "$file"; done'
             )
         nodes.let_callers_work()
+
+
+def restart_to_archive(deployment: Deployment) -> None:
+    if random.random() < 0.5:
+        nodes.roll(deployment)
+        return
+
+    # At first the folders are not writable, for longer than a node waits between two attempts.
+    for host in deployment.hosts:
+        Host(host).run("chmod a-w archive; sync archive")
+    nodes.roll(deployment)
+    time.sleep(6)
+    for host in deployment.hosts:
+        Host(host).run("chmod u+w archive; sync archive")
 
 
 def pass_two_days(deployment: Deployment) -> None:

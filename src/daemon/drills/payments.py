@@ -9,7 +9,7 @@ from typing import Any
 import books
 from api import NO_RESPONSE, Response, request
 from assertions import PATIENCE_S, always, fail
-from books import Answer, Outcome, Payment
+from books import Answer, Outcome, Payment, Refusal
 from deployment import Deployment
 
 # The set-up gives each of these more than the callers can spend.
@@ -28,6 +28,8 @@ TRY_AGAIN = {
     "STORE.LOST",
     "STORE.UNAVAILABLE",
 }
+# Those of them that promise that the call had no effect.
+NOTHING_DONE = {"OWNER.UNREACHABLE", "SERVER.BUSY"}
 
 
 def new_key() -> str:
@@ -76,7 +78,9 @@ def note(payment: Payment, result: dict[str, Any], host: str, asked_at: float) -
     outcome = outcome_of(result)
     if outcome:
         books.record(Answer(payment.key, outcome, host, asked_at, books.now()))
-    elif result["code"] not in TRY_AGAIN:
+    elif result["code"] in TRY_AGAIN:
+        books.record(Refusal(result["code"], host, books.now()))
+    else:
         fail("a valid payment is decided, or has to be repeated", payment=payment, host=host, result=result)
     return outcome
 
@@ -118,6 +122,31 @@ def send(payment: Payment) -> Response:
 
     assert response
     return response
+
+
+def send_or_give_up(payment: Payment) -> None:
+    """Uses the other ways out that the manual gives a caller. A repeated call would hide a wrong answer, by making it true."""
+    deployment = Deployment.load()
+    host = random.choice(deployment.hosts)
+    asked_at = books.now()
+    response = request(deployment, host, "POST", path_of(payment), body_of(payment))
+
+    if response.code in NOTHING_DONE:
+        books.record(Answer(payment.key, Outcome.UNSENT, host, asked_at, books.now()))
+    is_decided = response.status != NO_RESPONSE and note(payment, response.body, host, asked_at)
+    if is_decided or response.code in NOTHING_DONE:
+        return
+
+    # The outcome is unknown. A lookup that finds the payment confirms it.
+    for _ in attempts(payment):
+        deployment = Deployment.load()
+        found = look_up(deployment, random.choice(deployment.hosts), payment)
+        if found and found != Outcome.MISSING:
+            return
+        # Earlier releases cannot look transfers up.
+        if found or random.random() < 0.1:
+            break
+    send(payment)
 
 
 def send_batch(payments: list[Payment]) -> None:

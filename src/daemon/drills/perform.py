@@ -40,18 +40,19 @@ PROCEDURES: dict[str, Callable[[Deployment], None]] = {
     "damaged-posting": partial(damage.recover_from_damage, table="postings"),
     "damaged-journal": partial(damage.recover_from_damage, table="movements"),
 }
+SEAMLESS = {"routine", "rotate"}
 
 
 def main() -> None:
     name = sys.argv[1]
     began_at = books.now()
     callers.BUSY.touch()
-    books.record(books.Procedure(name, began_at))
+    books.record(books.Procedure(name, name in SEAMLESS, began_at))
 
     PROCEDURES[name](Deployment.load())
     nodes.await_service(Deployment.load())
 
-    books.record(books.Procedure(name, began_at, books.now()))
+    books.record(books.Procedure(name, name in SEAMLESS, began_at, books.now()))
     callers.BUSY.unlink()
 
 

@@ -1,15 +1,15 @@
 """Procedures that change which nodes or which database there are."""
 
 import random
+from contextlib import nullcontext
 
 import books
+import callers
 import nodes
 import servers
-from api import answer, call, request
-from assertions import wait_for
+from api import answer, call
 from books import Loss
 from deployment import Deployment
-from hosts import Host
 from install import pay_in_every_scope
 from payments import new_key
 from stores import Postgres, Sqlite, store_of
@@ -34,15 +34,25 @@ def fail_over(deployment: Deployment) -> None:
 def fail_over_with_loss(deployment: Deployment) -> None:
     """An asynchronous standby takes over without the last seconds."""
     primary, standby = deployment.servers
-    # The standby has everything that was acknowledged before it became asynchronous.
-    since = books.now()
-    servers.set_synchronous(primary, False)
-    servers.crash(standby)
-    nodes.let_callers_work()
+    evicted = random.choice(list(deployment.nodes.values()))
+    # With the callers away, an eviction is all that is lost.
+    evicts = deployment.has_takeover and random.random() < 0.3
 
-    until = promote_standby(deployment)
+    with callers.paused() if evicts else nullcontext():
+        if evicts:
+            nodes.await_settled(deployment)
+
+        # The standby has everything that was acknowledged before it became asynchronous.
+        since = books.now()
+        servers.set_synchronous(primary, False)
+        servers.crash(standby)
+        path = f"/netting/nodes/{evicted}/evict"
+        has_eviction = evicts and answer(deployment, deployment.hosts[0], "POST", path).status == 200
+        nodes.let_callers_work()
+        until = promote_standby(deployment)
+
     is_noticed = nodes.resume_after_loss(deployment)
-    books.record(Loss(since, until, books.now(), is_noticed))
+    books.record(Loss(since, until, books.now(), is_noticed, has_eviction=has_eviction))
     servers.create_standby(primary, standby)
 
     # All at once, so that no node can get the issuance rows that the standby lacked from the memory of another.
@@ -138,12 +148,12 @@ def add_and_remove_node(deployment: Deployment) -> None:
     node = f"spare-{new_key()[:4]}"
     deployment.nodes["spare"] = node
     deployment.installed["spare"] = "current"
-    Host("spare").write(nodes.credentials(deployment))
+    nodes.prepare(deployment, "spare")
     nodes.start(deployment, "spare")
     deployment.save()
 
     if deployment.has_takeover:
-        await_list(deployment, "a new node joins the list", list(deployment.nodes.values()))
+        nodes.await_list(deployment, "a new node joins the list", list(deployment.nodes.values()))
     nodes.await_service(deployment)
     nodes.let_callers_work()
 
@@ -151,19 +161,6 @@ def add_and_remove_node(deployment: Deployment) -> None:
     del deployment.nodes["spare"], deployment.installed["spare"]
     deployment.save()
     forget_member(deployment, node)
-
-
-def await_list(deployment: Deployment, name: str, expected: list[str]) -> None:
-    """Waits until the expected nodes place scopes on just themselves."""
-
-    def lists() -> list[object]:
-        hosts = [host for host, node in deployment.nodes.items() if node in expected]
-        return [request(deployment, host, "GET", "/netting/nodes").body for host in hosts]
-
-    def is_expected(body: object) -> bool:
-        return isinstance(body, dict) and sorted(body.get("nodes", [])) == sorted(expected)
-
-    wait_for(name, lambda: all(map(is_expected, lists())), lists)
 
 
 def take_node_out(deployment: Deployment) -> None:
@@ -180,11 +177,11 @@ def take_node_out(deployment: Deployment) -> None:
         nodes.stop_or_kill(host)
 
     remaining = [other for other in deployment.nodes.values() if other != node]
-    await_list(deployment, "the other nodes take over", remaining)
+    nodes.await_list(deployment, "the other nodes take over", remaining)
     pay_in_every_scope()
 
     if is_evicted:
         call(deployment, other, f"/netting/nodes/{node}/readmit", "POST")
     else:
         nodes.start(deployment, host)
-    await_list(deployment, "a node gets its scopes back", list(deployment.nodes.values()))
+    nodes.await_list(deployment, "a node gets its scopes back", list(deployment.nodes.values()))
