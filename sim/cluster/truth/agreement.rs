@@ -264,14 +264,13 @@ impl Agreement {
     }
 
     /// Every node holds what the boots that take part wrote, exactly, and of others no more than they wrote: who
-    /// departs, or is held, may go or be silent before anybody heard of its last increments.
+    /// departs, or is held, may go or be silent before anybody heard of its last increments. Once a table is full, that applies to
+    /// the names that a node has admitted.
     ///
     /// # Errors
     /// The first cell that lost or gained something.
     pub fn truth(&self, world: &World) -> Result<(), Box<Broken>> {
-        if self.is_full(world) {
-            return Ok(());
-        }
+        let is_full = self.is_full(world);
         // A node that does not fold may go without what others have folded.
         let anywhere =
             self.taking_part().fold(Folds::new(), |all, (_, belief)| joined(&all, belief.document.folds()));
@@ -284,7 +283,9 @@ impl Agreement {
                 let single = |(_, belief): &(HostIx, &Belief)| {
                     !holds(belief.document.folds.as_ref().unwrap_or(&anywhere), cell)
                 };
-                for (host, belief) in self.taking_part().filter(single) {
+                let has_admitted =
+                    |(_, belief): &(HostIx, &Belief)| !is_full || belief.document.counters.contains_key(name);
+                for (host, belief) in self.taking_part().filter(single).filter(has_admitted) {
                     let held = value_of(&belief.document.counters, name, cell).unwrap_or(0);
                     // The rest of a cell that somebody has folded arrives in the sum.
                     if held > truth.value || (lives && held < truth.value && !holds(&anywhere, cell)) {

@@ -2,8 +2,8 @@
 //!
 //! A boot that takes part has its own cell, so every node has to have it in full, unless two boots share it (because the scenario
 //! lets boots share a millisecond). For boots that have ended, the upper bound is what they wrote, and the lower bound is what
-//! [plain grow-only counters](crate::truth::plain_counters) would have kept. Nothing is checked once names were refused: the merge is
-//! commutative only below its bound.
+//! [plain grow-only counters](crate::truth::plain_counters) would have kept. Once names were refused, only the cells of running boots are
+//! checked, in the counters that a node has admitted: the merge is commutative only below its bound.
 
 use firedrill_core::limits::COUNTERS_MAX;
 use firedrill_core::wire::message::Cells;
@@ -171,6 +171,19 @@ mod tests {
 
         assert_eq!(end_after(8), Ok(()));
         assert_eq!(end_after(3), Err("b has lost 5 of counter c".to_owned()));
+    }
+
+    #[test]
+    fn a_full_table_has_to_follow_the_counters_that_it_has_admitted() {
+        let mut bench = counted();
+        for name in 1..super::COUNTERS_MAX {
+            bench.increment(0, 20, &format!("c{name}"), 1).unwrap();
+        }
+        bench.increment(1, 21, "refused", 1).unwrap();
+        bench.at_end().unwrap();
+
+        bench.increment(0, 22, "c", 1).unwrap();
+        assert!(bench.at_end().unwrap_err().contradiction.contains("wrote 4"));
     }
 
     #[test]
