@@ -11,6 +11,7 @@ from typing import Any
 import books
 import judge
 import nodes
+import routes
 from api import answer, call
 from assertions import always, guarded, wait_for
 from books import Outcome, Payment
@@ -109,17 +110,21 @@ def balances(deployment: Deployment, host: str, currency: str) -> dict[str, Any]
     return {account: held[currency] for account, held in accounts.items() if currency in held}
 
 
-def check_balances(deployment: Deployment, outcomes: dict[Payment, Outcome]) -> None:
-    expected: Counter[str] = Counter()
+def totals(outcomes: dict[Payment, Outcome], currency: str) -> Counter[str]:
+    posted: Counter[str] = Counter()
     for payment, outcome in outcomes.items():
         if outcome == Outcome.POSTED:
-            expected.update({payment.payer: -payment.minor, payment.payee: payment.minor})
+            posted.update({leg["account"]: leg["minor"] for leg in payment.legs if leg["currency"] == currency})
+    return posted
 
+
+def check_balances(deployment: Deployment, outcomes: dict[Payment, Outcome], currency: str) -> None:
+    expected = totals(outcomes, currency)
     overdrawn = {account: minor for account, minor in expected.items() if account.startswith("wallet:") and minor < 0}
     always(not overdrawn, "no wallet spends more than it has", overdrawn=overdrawn)
 
     for host in deployment.hosts:
-        held = balances(deployment, host, "EUR")
+        held = balances(deployment, host, currency)
         excess = Counter({account: balance["minor"] for account, balance in held.items()})
         excess.subtract(expected)
         wrong = {account: minor for account, minor in excess.items() if minor}
@@ -128,6 +133,9 @@ def check_balances(deployment: Deployment, outcomes: dict[Payment, Outcome]) -> 
         reserved = {account: balance for account, balance in held.items() if balance["reserved"]}
         always(not reserved, "nothing stays reserved", host=host, reserved=reserved)
 
+
+def check_statements(deployment: Deployment, outcomes: dict[Payment, Outcome]) -> None:
+    expected = totals(outcomes, "EUR")
     for account in WALLETS:
         lines = statement(deployment, account)
         adds_up = all(line["balance"] + later["minor"] == later["balance"] for line, later in pairwise(lines))
@@ -135,6 +143,7 @@ def check_balances(deployment: Deployment, outcomes: dict[Payment, Outcome]) -> 
         is_whole &= lines[0]["number"] == 1 or deployment.days_passed > 0
         is_right = adds_up and is_whole and lines[-1]["balance"] == expected[account]
         always(is_right, "a statement leads to the balance", account=account, lines=lines[-3:])
+        routes.check_statement_times(deployment, account, lines)
 
 
 def statement(deployment: Deployment, account: str) -> list[Any]:
@@ -163,15 +172,12 @@ def check_forwarding(deployment: Deployment) -> None:
 def check_refusals(deployment: Deployment, outcomes: dict[Payment, Outcome]) -> None:
     """None of these calls may change a balance."""
     host = deployment.hosts[0]
-    transfer = [payment for payment in outcomes if not payment.scope][-1]
+    transfer = [payment for payment in outcomes if not payment.scope and outcomes[payment] == Outcome.POSTED][-1]
     changed = body_of(Payment(transfer.key, None, transfer.payer, transfer.payee, transfer.minor + 1, None))
 
     conflict = answer(deployment, host, "POST", path_of(transfer), changed)
     always(conflict.code == "OP.CONFLICT", "a key is refused for other legs", response=conflict)
-
-    for token, status in [("a-token-that-only-reads", 403), ("a-token-that-nobody-has", 401)]:
-        response = answer(deployment, host, "POST", path_of(transfer), changed | {"key": token}, token)
-        always(response.status == status, "a payment needs a token that allows it", token=token, response=response)
+    routes.check_tokens(deployment, transfer)
 
 
 def check_feed(deployment: Deployment, posted: set[str]) -> None:
@@ -186,6 +192,7 @@ def check_feed(deployment: Deployment, posted: set[str]) -> None:
         session for session in followed + ledger.sessions if (session in followed) != (session in ledger.sessions)
     ]
     always(followed == ledger.sessions, "a follower agrees with the ledger", differences=differences)
+    routes.check_feed_pages(deployment, ledger.sessions)
 
     def reported_keys(session: Settled) -> set[str]:
         listed = call(deployment, deployment.hosts[0], f"/netting/sessions/{session.id}/movements")["movements"]
@@ -249,11 +256,15 @@ def main() -> None:
     posted_movements = [payment.key for payment in outcomes if payment.scope and outcomes[payment] == Outcome.POSTED]
 
     check_refusals(deployment, outcomes)
-    check_balances(deployment, outcomes)
+    for currency in ["EUR", "PTS"]:
+        check_balances(deployment, outcomes, currency)
+    routes.check_balance_pages(deployment)
+    check_statements(deployment, outcomes)
     check_feed(deployment, {key for key in posted_movements if key not in archived})
     check_issuance(deployment, entries)
     check_store(deployment)
     judge.check_refusals(entries, deployment.installed_at)
+    judge.check_anomalies(entries)
     judge.check_delays(entries)
     print(f"{len(outcomes)} payments agree with the books")
 

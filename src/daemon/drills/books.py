@@ -5,7 +5,7 @@ import time
 from dataclasses import asdict, dataclass
 from enum import StrEnum
 from pathlib import Path
-from typing import Any, TypeVar
+from typing import Any, TypeVar, get_args
 
 FILE = Path("books.jsonl")
 
@@ -35,11 +35,16 @@ class Payment:
     # The key of the payment that brings the money for it.
     funded_by: str | None = None
     created_at: float = 0
+    # Loyalty points for both sides, which add three legs in a second currency.
+    points: int = 0
 
     @property
-    def legs(self) -> list[dict[str, object]]:
-        legs = sorted([(self.payer, -self.minor), (self.payee, self.minor)])
-        return [{"account": account, "currency": "EUR", "minor": minor} for account, minor in legs]
+    def legs(self) -> list[dict[str, Any]]:
+        legs = [(self.payer, "EUR", -self.minor), (self.payee, "EUR", self.minor)]
+        if self.points:
+            legs += [(self.payer, "PTS", self.points), (self.payee, "PTS", self.points)]
+            legs += [("external:points", "PTS", -2 * self.points)]
+        return [{"account": account, "currency": currency, "minor": minor} for account, currency, minor in sorted(legs)]
 
 
 @dataclass(frozen=True)
@@ -120,8 +125,18 @@ class Procedure:
     ended_at: float | None = None
 
 
-Entry = Payment | Answer | Refusal | Reading | Loss | Ageing | Supply | Procedure
-KINDS = {kind.__name__: kind for kind in (Payment, Answer, Refusal, Reading, Loss, Ageing, Supply, Procedure)}
+@dataclass(frozen=True)
+class Anomaly:
+    """Something that only a fault can explain. The faults of a drill are not known until it has ended."""
+
+    # What should have held.
+    name: str
+    details: str
+    at: float
+
+
+Entry = Payment | Answer | Refusal | Reading | Loss | Ageing | Supply | Procedure | Anomaly
+KINDS = {kind.__name__: kind for kind in get_args(Entry)}
 E = TypeVar("E", bound=Entry)
 
 
@@ -134,6 +149,12 @@ def record(entry: Entry) -> None:
     # A single write in append mode, so that the lines of concurrent writers do not mix.
     with FILE.open("a") as file:
         file.write(json.dumps([type(entry).__name__, asdict(entry)]) + "\n")
+
+
+def expect(condition: object, name: str, details: object) -> None:
+    """Like `always`, for what has to hold only until the first fault."""
+    if not condition:
+        record(Anomaly(name, repr(details), now()))
 
 
 def read() -> list[Entry]:

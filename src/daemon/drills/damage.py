@@ -1,9 +1,10 @@
-"""Somebody edits or deletes a row of the ledger, and the operator follows docs/cluster/recovery.md, Altered ledger rows.
+"""Somebody edits or deletes a row of the store, and the operator follows docs/cluster/recovery.md.
 
-The damage concerns accounts of its own, whose true state is known. Until it is undone, a node may refuse them, but never be wrong.
+Damage to the ledger concerns accounts of its own, whose true state is known. Until it is undone, a node may refuse them, but never be wrong.
 """
 
 import random
+import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
@@ -160,3 +161,29 @@ def recover_from_damage(deployment: Deployment, table: str) -> None:
         return wallet.is_served(deployment)
 
     wait_for("a repaired wallet is served again", is_recovered)
+
+
+def recover_issuance_row(deployment: Deployment) -> None:
+    """The oldest issuance row of a stopped node is altered. Its peers have that row, and a lone node gets it from a backup."""
+    host = random.choice(deployment.hosts)
+    store = store_of(deployment)
+    table = f'"issuance {deployment.nodes[host]}".spine' if deployment.database else "spine"
+    if not nodes.has_flag(deployment, host, "--reset-rows"):
+        return
+    nodes.stop_or_kill(host)
+
+    (oldest,) = store.select(f'SELECT origin, seq FROM {table} ORDER BY "window" LIMIT 1')
+    condition = f"origin = '{oldest['origin']}' AND seq = {oldest['seq']}"
+    undoing = inflict(store, Damage(table, condition, lambda row: {"amount": f"1{row['amount']}"}, is_rebuilt=False))
+
+    nodes.start(deployment, host)
+    time.sleep(3)
+    audit = request(deployment, host, "GET", "/audit")
+    always(audit.status != 200, "a node does not start on an altered issuance row", audit=audit)
+    nodes.stop_or_kill(host)
+
+    if deployment.is_cluster:
+        nodes.maintain(deployment, host, "--reset-rows")
+    else:
+        store.execute(undoing)
+    nodes.start(deployment, host)

@@ -13,6 +13,8 @@ MINT = "wallet:mint"
 # The name of the primary database server, which a failover points at the standby.
 PRIMARY = "primary"
 PEER_NAME = "nodes.test"
+READ_TOKEN = "a-token-that-only-reads"
+PAYMENT_TOKEN = "a-token-that-only-pays"
 
 
 @dataclass
@@ -127,7 +129,8 @@ class Deployment:
             "cluster.bind_addr": f"{socket.gethostbyname(host)}:7946",
             "server.bind_addr": "0.0.0.0:3000",
             "server.write_tokens_file": "write.tokens",
-            "server.read_tokens": ["a-token-that-only-reads"],
+            "server.read_tokens": [READ_TOKEN],
+            "server.payment_tokens": [PAYMENT_TOKEN],
             "issuance.enabled": self.issues,
             "issuance.issuer": electors[0],
             "issuance.silence_z": 20,

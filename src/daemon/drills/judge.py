@@ -104,6 +104,12 @@ def check_refusals(entries: list[books.Entry], began_at: float) -> None:
     always(not needless, "an undisturbed node refuses no call", refusals=needless[:3])
 
 
+def check_anomalies(entries: list[books.Entry]) -> None:
+    for anomaly in books.of_kind(books.Anomaly, entries):
+        is_explained = any(fault["unix_at"] <= anomaly.at for fault in faults())
+        always(is_explained, anomaly.name, details=anomaly.details)
+
+
 def check_delays(entries: list[books.Entry]) -> None:
     """A caller gets its answer soon after the last fault or procedure has ended."""
     procedures = [one for one in books.of_kind(books.Procedure, entries) if one.ended_at]

@@ -2,16 +2,20 @@
 
 import random
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import nullcontext
+from functools import partial
 
+import books
 import callers
 import nodes
 import servers
 from api import request
-from assertions import wait_for
+from assertions import guarded, wait_for
+from books import Outcome
 from deployment import Deployment
-from hosts import Host
-from payments import covered, new_key, try_to_send
+from hosts import Host, run_here
+from payments import covered, new_key, new_payment, send, try_to_send
 from stores import Postgres, Sqlite, store_of
 
 # A starting node waits up to 5 s for its peers before it trusts its store.
@@ -133,6 +137,43 @@ def start_with_wrong_setting(deployment: Deployment) -> None:
 
     nodes.stop_or_kill(host)
     nodes.start(deployment, host)
+
+
+def forget_to_stop(deployment: Deployment) -> None:
+    """Runs a second node, and the commands that need a stopped one, beside a running node."""
+    host = random.choice(deployment.hosts)
+    flags = [flag for flag in ["--seal", "--repair", "--reset-rows"] if nodes.has_flag(deployment, host, flag)]
+    for flag in flags:
+        ran = nodes.try_to_maintain(deployment, host, flag)
+        books.expect(ran.code == 1, "a command refuses a store that is in use", (flag, ran))
+
+    addresses = "FIREDRILL_SERVER__BIND_ADDR=127.0.0.1:3001 FIREDRILL_CLUSTER__BIND_ADDR=127.0.0.1:7947"
+    alone = "FIREDRILL_CLUSTER__CLUSTER_NAME=second"
+    ran = Host(host).try_to_run(f"{addresses} {alone} timeout 30 {nodes.command(deployment, host)}")
+    books.expect(ran.code == 1, "a second process does not start on the store of a node", ran)
+
+
+def leave_transaction_open(deployment: Deployment) -> None:
+    """Somebody locks the row of one account. Its payment waits, and all others go on."""
+    assert deployment.database
+    store = Postgres(deployment.servers[0], deployment.database)
+    wallet = f"wallet:locked-{new_key()}"
+    deposit = new_payment(None, "external:bank", wallet, 10, Outcome.POSTED)
+    send(deposit)
+
+    lock = f"BEGIN; SELECT FROM accounts WHERE account = '{wallet}' FOR UPDATE; SELECT pg_sleep(12); ROLLBACK"
+    with ThreadPoolExecutor(3) as pool:
+        locking = pool.submit(run_here, store.psql(deployment.database, lock))
+        time.sleep(1)
+        for scope in [None, f"scope-{new_key()}"]:
+            pool.submit(guarded, partial(send, new_payment(scope, wallet, "external:shop", 5, Outcome.POSTED, deposit)))
+
+        while not locking.done():
+            time.sleep(1)
+            host = random.choice(deployment.hosts)
+            probe = request(deployment, host, "GET", "/health/commit")
+            has_paid = try_to_send(deployment, host, covered(None)) is not None
+            books.expect(has_paid and probe.status == 200, "a locked account holds up no other", (has_paid, probe))
 
 
 def point_at_standby(deployment: Deployment) -> None:

@@ -3,12 +3,14 @@
 import random
 import ssl
 import time
+from functools import partial
 from pathlib import Path
 
 import api
 import books
 import callers
 import nodes
+import routes
 from api import call, request
 from assertions import always, wait_for
 from books import Ageing, Loss
@@ -39,6 +41,9 @@ def routine(deployment: Deployment) -> None:
             nodes.maintain(deployment, host, flag)
         time.sleep(random.uniform(0, 1))
 
+    uses = [routes.count, routes.pause_issuance, routes.wait_on_feed]
+    callers.concurrently(*(partial(use, deployment) for use in uses))
+
 
 def change_settings(deployment: Deployment) -> None:
     """Rolls out values that may differ between nodes meanwhile."""
@@ -68,6 +73,11 @@ def restore(deployment: Deployment) -> None:
         name, since = "latest", books.now()
         store.back_up(name)
         nodes.let_callers_work()
+
+    # The operator has not changed the store secret since either backup.
+    host = deployment.hosts[0]
+    if not deployment.database and nodes.has_flag(deployment, host, "--verify"):
+        nodes.maintain(deployment, host, f"--verify backups/{name}.db")
 
     nodes.stop_all(deployment)
     store.restore(name)

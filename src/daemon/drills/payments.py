@@ -47,7 +47,11 @@ def new_payment(
 
 def covered(scope: str | None) -> Payment:
     payer, payee = random.sample(WALLETS, 2)
-    return new_payment(scope, payer, payee, random.randint(1, 999), Outcome.POSTED)
+    minor = random.randint(1, 999)
+    points = random.choice([0, 0, minor])
+    payment = Payment(new_key(), scope, payer, payee, minor, Outcome.POSTED, None, books.now(), points)
+    books.record(payment)
+    return payment
 
 
 def path_of(payment: Payment) -> str:
@@ -55,7 +59,8 @@ def path_of(payment: Payment) -> str:
 
 
 def body_of(payment: Payment) -> dict[str, object]:
-    return {"key": payment.key, "legs": payment.legs}
+    """A repeated call may have its legs in another order."""
+    return {"key": payment.key, "legs": random.sample(payment.legs, len(payment.legs))}
 
 
 def outcome_of(result: dict[str, Any]) -> Outcome | None:
@@ -179,5 +184,6 @@ def look_up(deployment: Deployment, host: str, payment: Payment) -> Outcome | No
     response = request(deployment, host, "GET", f"{path_of(payment)}/{payment.key}")
     if response.status == 200:
         legs = response.body.get("legs", payment.legs)
-        always(legs == payment.legs, "a lookup shows the legs that were sent", payment=payment, found=response.body)
+        is_same = sorted(legs, key=lambda leg: (leg["account"], leg["currency"])) == payment.legs
+        always(is_same, "a lookup shows the legs that were sent", payment=payment, found=response.body)
     return note(payment, response.body, host, asked_at) if response.status == 200 or response.code else None

@@ -28,19 +28,23 @@ PROCEDURES: dict[str, Callable[[Deployment], None]] = {
     "rename": topology.rename_nodes,
     "new-node": topology.add_and_remove_node,
     "node-out": topology.take_node_out,
+    "list-by-hand": topology.place_scopes_by_hand,
     "copy-url": mistakes.roll_out_copy,
     "new-node-on-copy": mistakes.start_stranger,
     "missing-volume": mistakes.lose_volume,
     "misplaced-file": mistakes.misplace_file,
     "wrong-setting": mistakes.start_with_wrong_setting,
+    "not-stopped": mistakes.forget_to_stop,
+    "locked-account": mistakes.leave_transaction_open,
     "read-only": mistakes.point_at_standby,
     "wrong-clock": mistakes.set_wrong_clock,
     "damaged-balance": partial(damage.recover_from_damage, table="accounts"),
     "damaged-statement": partial(damage.recover_from_damage, table="lines"),
     "damaged-posting": partial(damage.recover_from_damage, table="postings"),
     "damaged-journal": partial(damage.recover_from_damage, table="movements"),
+    "damaged-issuance": damage.recover_issuance_row,
 }
-SEAMLESS = {"routine", "rotate"}
+SEAMLESS = {"routine", "rotate", "not-stopped"}
 
 
 def main() -> None:

@@ -11,6 +11,7 @@ from api import answer, call
 from books import Loss
 from deployment import Deployment
 from install import pay_in_every_scope
+from mistakes import overlook
 from payments import new_key
 from stores import Postgres, Sqlite, store_of
 
@@ -118,6 +119,12 @@ def move_to_postgres(deployment: Deployment) -> None:
         nodes.maintain(deployment, host, move)
 
     deployment.save()
+
+    # The unit still has the old URL at first.
+    if random.random() < 0.5:
+        nodes.start(deployment, host, {"store.url": deployment.url(host, None)})
+        overlook(deployment, [host])
+        nodes.stop_or_kill(host)
     return nodes.start(deployment, host)
 
 
@@ -161,6 +168,26 @@ def add_and_remove_node(deployment: Deployment) -> None:
     del deployment.nodes["spare"], deployment.installed["spare"]
     deployment.save()
     forget_member(deployment, node)
+
+
+def place_scopes_by_hand(deployment: Deployment) -> None:
+    """Turns take-over off, takes a node out of the list and puts it back, and turns take-over on again."""
+    if not deployment.has_takeover:
+        return
+    deployment.changes["netting.takeover_after_ms"] = None
+    deployment.save()
+    nodes.roll(deployment)
+
+    everybody = list(deployment.nodes.values())
+    for listed in [random.sample(everybody, 2), everybody]:
+        responses = [answer(deployment, host, "POST", "/netting/nodes", {"nodes": listed}) for host in deployment.hosts]
+        books.expect(all(response.status == 200 for response in responses), "a node takes a new list", responses)
+        nodes.let_callers_work()
+
+    del deployment.changes["netting.takeover_after_ms"]
+    deployment.save()
+    nodes.roll(deployment)
+    take_node_out(deployment)
 
 
 def take_node_out(deployment: Deployment) -> None:
