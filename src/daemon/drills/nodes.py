@@ -21,7 +21,12 @@ NEW_KEY = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
 
 
 def command(deployment: Deployment, host: str, arguments: str = "") -> str:
-    return f"{deployment.releases[deployment.installed[host]].path} --config firedrill.toml {arguments}".strip()
+    release = deployment.releases[deployment.installed[host]]
+    line = f"{release.path} --config firedrill.toml {arguments}".strip()
+
+    # Later releases need a token, for which the file of 0.1.0 has no key.
+    needs_token = deployment.configured.is_first and not release.is_first
+    return f"env FIREDRILL_SERVER__WRITE_TOKENS={deployment.tokens[0]} {line}" if needs_token else line
 
 
 def has_flag(deployment: Deployment, host: str, flag: str) -> bool:
