@@ -273,16 +273,27 @@ impl Kernel {
         (count > 0).then(|| format!("resets {}{unknown}", firedrill::say::counted(count, "connection")))
     }
 
-    /// Writes `/etc/hosts`. Resolvers that keep it in memory look at its time.
+    /// Writes `/etc/hosts`, and keeps the lines that programs have added since the boot. Resolvers that keep it in memory look at its time.
     pub(crate) fn install_names(&mut self) {
+        let path = Path::new("/etc/hosts");
+        let mut added = String::new();
+        if let Some(installed) = self.strikes.installed_names.take() {
+            let present = self.fs.read_text(path).unwrap_or_default();
+            let is_added = |line: &&str| !installed.lines().any(|ours| ours == *line);
+            added.extend(present.lines().filter(is_added).flat_map(|line| [line, "\n"]));
+        }
+
         self.net.resolves_names = self.faults.of(Ailment::NoNames).is_none();
         let mut text = self.net.hosts.names(self.net.resolves_names);
         if let Some(hostname) = self.container.as_ref().and_then(|container| container.hostname.as_ref()) {
             text.insert_str(0, &format!("{} {hostname}\n", self.net.hosts.own_address()));
         }
-        let ino = self.fs.install_file(Path::new("/etc/hosts"), &text);
+
+        // The first line with a name counts, and a program may have given a host another address.
+        let ino = self.fs.install_file(path, &(added + &text));
         self.fs[ino].mtime = self.fs.now;
         self.strikes.names = ino;
+        self.strikes.installed_names = Some(text);
     }
 
     fn note_failed_access(&mut self, fault: FaultId, ino: Ino) {

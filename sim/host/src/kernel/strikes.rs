@@ -39,6 +39,8 @@ pub(super) struct Strikes {
     pub(super) started_without_names: Option<Instant>,
     /// `/etc/hosts`
     pub(super) names: Ino,
+    /// The lines of that file that the kernel has written. None before the boot has written it.
+    pub(super) installed_names: Option<String>,
 }
 
 impl Strikes {

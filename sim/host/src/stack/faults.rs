@@ -158,7 +158,7 @@ pub(super) const VERBS: &[Verb] = &[
         name: "dns_failure",
         keys: &[WHO],
         example: "dns_failure = \"b\"",
-        doc: "Makes lookups of other hosts' names fail on the target.",
+        doc: "Makes lookups of other hosts' names fail on the target. Names that a program has added to `/etc/hosts` still resolve.",
         ends: Some("ends"),
         ..Verb::PLAIN
     },

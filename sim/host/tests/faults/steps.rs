@@ -224,6 +224,18 @@ fn names_resolve_again_when_their_failure_is_over() {
 
 #[tier::needs(python)]
 #[test]
+fn names_that_a_program_has_added_outlast_a_dns_failure() {
+    let code = "with open('/etc/hosts', 'a') as file: file.write('10.9.9.9 added\\n')
+for second in (2, 4): until(second); print(me, second, [attempt(socket.gethostbyname, name) for name in ('added', 'b')])";
+    let told = told(&played(2, code, "root = true", &["'1s'; dns_failure = 'a'; for = '2s'"], 1));
+
+    for line in ["a 2 ['done', 'Temporary failure in name resolution']", "a 4 ['done', 'done']"] {
+        assert!(told.contains(line), "{line:?} is missing:\n{told}");
+    }
+}
+
+#[tier::needs(python)]
+#[test]
 fn threads_switch_at_system_calls_unless_the_drill_says_no() {
     let code = "import ctypes
 libc, file, number = ctypes.CDLL(None), os.open('counter', os.O_RDWR | os.O_CREAT), lambda: int(os.pread(file, 9, 0) or 0)
