@@ -207,3 +207,18 @@ step = [{ at = '1s', every = '10ms', until = '11s', call = 'any' }]";
     let story = drills.says("explain @small.toml --sabotage content_compared", 1, "");
     assert_eq!(story.matches("receives record(").count(), 2, "{story}");
 }
+
+#[test]
+fn a_node_may_rejoin_later_if_an_outage_has_left_a_heartbeat_without_an_answer() {
+    let text = "time_limit = '46s'\nseed = 65\nnodes.count = 4
+config.netting = { epoch_max_age_ms = 1000, sweep.settle_older_than_ms = 2500 }
+step = [
+  { at = '0s', takeover = true },
+  { at = '15228ms', isolate = 'b', for = '15587ms' },
+  { at = '30621ms', store = { state = 'full' }, for = '5241ms' },
+]";
+    let drills = drills("promises-rejoin", text);
+
+    // That is over T + 2 s after the outage.
+    drills.says("run @drill.toml --verbose", 0, "43.000 s · b writes version 3 of the node list");
+}

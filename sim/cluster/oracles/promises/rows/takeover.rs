@@ -68,7 +68,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         needs: PAIR,
         situation: fail_and_return,
         check: Check::Within(Timed {
-            formula: "T × 1, 2, 4 or 8, + 2 s, and 500 ms for each node that is added first",
+            formula: "T × 1, 2, 4 or 8, + 2 s, and 500 ms for each node that is added first; 500 ms more after a partition, and 1 s more after an outage of the store",
             span: removal,
             due: returning_node_added,
         }),
@@ -273,8 +273,13 @@ fn returning_node_added(facts: &Facts, host: HostIx) -> Option<Due> {
     // Its peers have to report that they reach it, so all of them need the store.
     let mut since = facts.settled_since()?.max(client.unlisted_at);
     for node in facts.running.iter() {
-        since = since.max(usable_from(facts, node)?);
+        // A heartbeat that the outage has left without an answer holds up the next one for 1.5 s, instead of 500 ms.
+        let held_up = if facts.ledger.clients[node.0].was_impaired { millis(1_000) } else { Duration::ZERO };
+        since = since.max(usable_from(facts, node)?.after(held_up));
     }
+
+    // A node that its peers have lost begins to wait only when it has read their new reports.
+    let reporting = if facts.gossip.changes.contains(&Change::Heal) { millis(500) } else { Duration::ZERO };
 
     let is_listed = facts.running.iter().all(|node| facts.process(node).owners.contains(host));
     let doubling = TAKEOVER_AFTER * ((1 << client.rejoins.min(3)) - 1);
@@ -289,7 +294,8 @@ fn returning_node_added(facts: &Facts, host: HostIx) -> Option<Due> {
         facts.ledger.list.without(host).filter(|node| facts.ledger.clients[node.0].listed_at > since);
     let queueing = rivals.iter().map(|_| millis(500)).sum::<Duration>();
 
-    (has_only_live_nodes && is_returning).then(|| Due::new(since, is_listed).plus(doubling + queueing))
+    (has_only_live_nodes && is_returning)
+        .then(|| Due::new(since, is_listed).plus(reporting + doubling + queueing))
 }
 
 fn isolate_a_node(situation: &mut Situation) {
