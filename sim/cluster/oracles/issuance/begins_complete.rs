@@ -1,6 +1,7 @@
 //! No node begins to issue without the rows that it was told about: none is promoted, or seals its first row of a
 //! boot, while it lacks a row that a peer's disk had when that peer last sent it some. It makes no difference whether
-//! that peer is still alive, or this node was restarted since.
+//! that peer is still alive, or this node was restarted since. A lone node never begins, so a restart is also judged by what the
+//! node reports as missing before and after it.
 //!
 //! The oracles record themselves who was told about what: a node that sends rows reports everything that its disk has
 //! and everything that it was told itself. Rows that were in transit then may be missing: that is the lag of
@@ -82,6 +83,8 @@ struct Told {
     ripe: Rows,
     noted: Rows,
     given_up: Rows,
+    /// What the node reported as missing after its latest step.
+    reported: Rows,
 }
 
 impl Told {
@@ -141,8 +144,34 @@ impl BeginsComplete {
         let lost = turn.holdings.ever_durable.iter().any(|(stream, most)| durable(stream) < *most);
         let told = std::mem::take(&mut self.hosts[host.0]);
         if !lost {
-            self.hosts[host.0] = Told { noted: told.noted, given_up: told.given_up, ..Told::default() };
+            let Told { noted, given_up, reported, .. } = told;
+            self.hosts[host.0] = Told { noted, given_up, reported, ..Told::default() };
         }
+    }
+
+    /// A boot has to report the rows that the previous boot reported as missing, and had time to note.
+    fn check_memory<S: Subject>(&mut self, sight: &Sight<'_, S>, turn: &Turn<'_>) -> Result<(), Box<Broken>> {
+        let told = &mut self.hosts[sight.look.host.0];
+        let reported = turn.holdings.says_missing.iter().filter_map(|(origin, seq)| {
+            Some((turn.all_rows.stream_of(origin)?, usize::try_from(seq.0).ok()?))
+        });
+        let earlier = std::mem::replace(&mut told.reported, reported.collect());
+        if !sight.changed.boot || turn.all_rows.ever_twice() {
+            return Ok(());
+        }
+
+        let forgotten = told.wanted().find(|(stream, rows)| {
+            let is_missing = turn.holdings.of(*stream).0 < *rows;
+            is_missing && earlier.get(stream) >= Some(rows) && !told.reported.contains_key(stream)
+        });
+        let Some((stream, rows)) = forgotten else { return Ok(()) };
+
+        let origin = &turn.all_rows.streams()[stream].origin;
+        Err(Broken::new(
+            vec![sight.name()],
+            format!("{} restarts, and reports no missing rows of {origin}", sight.name()),
+            format!("it has {} of them, and knew of {rows} before its restart", turn.holdings.of(stream).0),
+        ))
     }
 
     fn follow<S: Subject>(&mut self, sight: &Sight<'_, S>, turn: &Turn<'_>) {
@@ -232,6 +261,8 @@ impl Oracle for BeginsComplete {
     fn after<S: Subject>(&mut self, sight: &Sight<'_, S>) -> Result<(), Box<Broken>> {
         let Some(turn) = sight.turn() else { return Ok(()) };
         self.follow(sight, &turn);
+        self.check_memory(sight, &turn)?;
+
         let began = turn.events().find_map(|event| {
             if let IssuanceEvent::Promoted { epoch } = event {
                 Some(format!("promotes itself at epoch {epoch}"))

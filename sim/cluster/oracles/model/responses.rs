@@ -71,11 +71,20 @@ impl Model {
         {
             self.stalled_batches.insert(batch, number);
         }
-        if let Ok(Reply::Settlements { sessions, next, .. }) = response
+        if let (Operation::Settlements(asked), Ok(Reply::Settlements { sessions, next, .. })) =
+            (&call.operation, response)
             && self.has_whole_nodes
             && self.causes.rolled_back_at < Some(call.at)
         {
-            self.cursors.extend(sessions.last().map(|last| (*next, last.session.clone())));
+            // After an empty response, the follower is still at the session that it saw last.
+            let earlier = self.cursors.iter().find(|(known, _)| known == asked);
+            let seen =
+                sessions.last().map(|last| &last.session).or_else(|| earlier.map(|(_, seen)| seen)).cloned();
+            if let Some(seen) = seen
+                && !self.cursors.iter().any(|(known, _)| known == next)
+            {
+                self.cursors.push((*next, seen));
+            }
         }
 
         let boot = &mut self.boots[call.host.0];

@@ -485,7 +485,8 @@ fn goodbyes_end_the_vote(facts: &Facts, host: HostIx) -> Option<Due> {
     Some(Due::new(since, facts.process(host).sealed_at >= Some(since)))
 }
 
-/// A new node pulls the rows of many years over a slow link, and all others die before it has them.
+/// A new node pulls the rows of many years over a slow link, and all others die before it has them. Its disk may be full at first,
+/// and it may restart afterwards.
 fn lose_the_issuer_during_a_pull(situation: &mut Situation) {
     let newcomer = situation.hold_back_last();
     let others = situation.others(newcomer);
@@ -503,6 +504,15 @@ fn lose_the_issuer_during_a_pull(situation: &mut Situation) {
     situation.at(killed_ms, on("kill", others));
     situation.repeat(2_000, 1_300, call("status").with("on", one(newcomer)));
     situation.wait_until(killed_ms + ms(situation.settings.grace() + failover(&situation.settings)));
+
+    if situation.draw.one_in(2) {
+        let lasts_ms = situation.draw.between(1_000, 3_000);
+        situation.during(1_050, lasts_ms, on("disk", one(newcomer)).with("state", "full"));
+    }
+    if situation.draw.one_in(2) {
+        situation.at(killed_ms + 1_000, on("restart", one(newcomer)));
+        situation.wait_for(1_000);
+    }
 }
 
 fn lacks_rows_after_grace(facts: &Facts) -> bool {

@@ -573,16 +573,20 @@ fn lose_a_settlement(situation: &mut Situation) {
     situation.is_scripted = true;
     let at_ms = situation.when_calm(deposit("transfer")) + 100;
 
-    situation.during(at_ms, 1_510, store("unsynced"));
+    situation.during(at_ms, 2_510, store("unsynced"));
     situation.at(at_ms + 100, deposit("record"));
     situation.at(at_ms + 200, deposit("transfer").with("on", Target::ALL));
     situation.at(at_ms + 300, call("settle"));
     situation.at(at_ms + 600, call("settlements"));
-    situation.at(at_ms + 1_500, action("crash_store").with("crash", Value::Truth(true)));
+    // Most polls of a follower find nothing new.
+    if situation.draw.one_in(2) {
+        situation.at(at_ms + 1_000, call("settlements"));
+    }
+    situation.at(at_ms + 2_500, action("crash_store").with("crash", Value::Truth(true)));
 
     // A later settlement must not pass for the lost one.
-    situation.accepts_losses_ms = Some(at_ms + 3_000);
-    let back_ms = at_ms + 5_000 + ms(situation.settings.verification());
+    situation.accepts_losses_ms = Some(at_ms + 4_000);
+    let back_ms = at_ms + 6_000 + ms(situation.settings.verification());
     if situation.draw.one_in(2) {
         situation.at(back_ms, deposit("record"));
         situation.at(back_ms + 100, call("settle"));
@@ -591,6 +595,6 @@ fn lose_a_settlement(situation: &mut Situation) {
     situation.at(back_ms + 1_500, call("settlements"));
 
     // The reference model trusts health only long after the crash.
-    let quiet_ms = at_ms + 30_000 + ms(situation.settings.suspicion);
+    let quiet_ms = at_ms + 31_000 + ms(situation.settings.suspicion);
     situation.at(quiet_ms, call("status").with("on", Target::ALL));
 }
