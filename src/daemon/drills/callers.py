@@ -120,6 +120,14 @@ def undercut_a_movement() -> None:
     concurrently(settle, watch, watch)
 
 
+def spend_pending_money() -> None:
+    """Money that arrives in one scope is spent in another, which has to wait for the settlement."""
+    arrival, departure = random.sample(SCOPES, 2)
+    filling = new_payment(arrival, random.choice(WALLETS), f"wallet:purse-{new_key()}", 30, Outcome.POSTED)
+    send(filling)
+    send(new_payment(departure, filling.payee, random.choice(WALLETS), 30, Outcome.POSTED, filling))
+
+
 def send_a_batch() -> None:
     """Its third movement spends what the first has brought, and its last finds nothing left."""
     scope = random.choice(SCOPES)
@@ -144,6 +152,7 @@ CALLS = {
     retry_too_early: 2,
     race_for_a_purse: 1,
     undercut_a_movement: 1,
+    spend_pending_money: 1,
     send_a_batch: 2,
     note_supply: 2,
 }

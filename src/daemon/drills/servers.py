@@ -1,7 +1,9 @@
 """The PostgreSQL servers: a primary and its standby, each with a PgBouncer in front. They are as durable as by default, but small."""
 
+import random
 import signal
 import socket
+import time
 
 from assertions import wait_for
 from deployment import PRIMARY, Deployment
@@ -51,6 +53,19 @@ def start(server: str) -> None:
 def crash(server: str) -> None:
     """Stops it without a checkpoint, and without waiting for its standby."""
     Host(server).stop(UNIT, signal.SIGQUIT)
+
+
+def restart_after_crash(server: str) -> None:
+    crash(server)
+    start(server)
+
+
+def end_waits_for_standby(server: str) -> None:
+    """Does for a few seconds what an operator's job against slow statements would do."""
+    end = random.choice(["pg_cancel_backend", "pg_cancel_backend", "pg_terminate_backend"])
+    for _ in range(8):
+        administer(server, f"SELECT {end}(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'")
+        time.sleep(0.4)
 
 
 def administer(server: str, sql: str) -> str:

@@ -20,11 +20,10 @@ def fail_over(deployment: Deployment) -> None:
     """The synchronous standby takes over, so nothing that was acknowledged may be lost."""
     primary, standby = deployment.servers
     if random.random() < 0.5:
-        # After its restart, the primary shows commits that the standby never got, and callers repeat those calls.
+        # The primary then shows commits that the standby never got, and callers repeat those calls.
         servers.crash(standby)
         nodes.let_callers_work()
-        servers.crash(primary)
-        servers.start(primary)
+        random.choice([servers.restart_after_crash, servers.end_waits_for_standby])(primary)
         nodes.let_callers_work()
 
     promote_standby(deployment)
