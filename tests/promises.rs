@@ -222,3 +222,16 @@ step = [
     // That is over T + 2 s after the outage.
     drills.says("run @drill.toml --verbose", 0, "43.000 s · b writes version 3 of the node list");
 }
+
+#[test]
+fn no_credit_is_due_for_rows_that_only_dead_nodes_have() {
+    let text = "time_limit = '200s'\nnodes = { names = ['a'], later = ['b'], issued = 60000000 }
+config.issuance.issuer = 'a'
+config.netting.credit = { account = 'wallet:treasury', currency = 'GLD' }
+step = [
+  { at = '1ms', link = { from = 'a', to = 'b', latency = '600ms' } },
+  { at = '1s', add_node = 'b' },
+  { at = '3s', kill = 'a' },
+]";
+    drills("promises-dead-rows", text).says("run @drill.toml", 0, "PASS");
+}

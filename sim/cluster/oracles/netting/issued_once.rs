@@ -64,6 +64,18 @@ pub(super) fn issued(world: &World, rows: &AllRows) -> i128 {
 /// Whether everything is credited that is old enough.
 pub(super) fn is_complete(world: &World, rows: &AllRows, at: Instant, store: &LedgerState) -> Verdict {
     let Some((credit, issuance)) = creditors(world).next() else { return Ok(()) };
+
+    // A node reports only the rows that it has, and the others may be on hosts that stay down.
+    let has_rows = |host: HostIx| {
+        let holdings = rows.holdings(host);
+        world.host(host).running().is_some()
+            && holdings.says_missing.is_empty()
+            && holdings.tip_at(at).is_some()
+    };
+    if !(0..world.hosts().len()).map(HostIx).any(has_rows) {
+        return Ok(());
+    }
+
     let late =
         CREDIT_PAUSE * 2 + ANSWER_PATIENCE + (issuance.silence_z.duration() + issuance.pull_z.duration()) * 2;
     let last = Z::within(late).0 / issuance.width;
