@@ -94,13 +94,19 @@ async fn waiting_requests_share_a_commit_and_see_each_other() {
 #[tokio::test]
 async fn a_long_queue_commits_in_several_groups() {
     let (ledger, mut backdoor) = funded("group_long").await;
-    let before = commits(&mut backdoor).await;
+    let tally = "CREATE TABLE tally (commits INT); \
+                 CREATE TRIGGER tallied AFTER INSERT ON postings BEGIN INSERT INTO tally SELECT commits FROM file_stamp; END";
+    run(&mut backdoor, tally).await;
 
     let keys: Vec<String> = (0..100).map(|key| key.to_string()).collect();
     let payments: Vec<_> = keys.iter().map(|key| (key.as_str(), 1)).collect();
     assert_eq!(together(&ledger, &payments).await, [POSTED; 100]);
-    assert_eq!(commits(&mut backdoor).await - before, 2);
     assert_eq!(stored(&mut backdoor).await.1, 100);
+
+    let sizes =
+        backdoor.read("SELECT CAST(count(*) AS TEXT) FROM tally GROUP BY commits ORDER BY commits").await;
+    let sizes: Vec<usize> = sizes.unwrap().iter().map(|size| size.parse().unwrap()).collect();
+    assert_eq!(sizes.len(), 2, "{sizes:?}");
 }
 
 #[tokio::test]
