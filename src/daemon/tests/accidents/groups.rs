@@ -47,8 +47,16 @@ async fn stored(backdoor: &mut Backdoor) -> (Vec<String>, u64) {
     (keys.unwrap(), minor)
 }
 
-/// Ann pays Bob these amounts under these keys. The requests queue in this order before the first has ended.
-async fn together(ledger: &Ledger, payments: &[(&str, i64)]) -> Vec<Option<Post>> {
+/// Like [`concurrently`], but all requests queue before the first has ended.
+async fn together(ledger: &Ledger, backdoor: &mut Backdoor, payments: &[(&str, i64)]) -> Vec<Option<Post>> {
+    // On a busy machine, SQLite's thread can answer each statement before it is polled. The first request would then commit alone.
+    run(backdoor, "BEGIN IMMEDIATE").await;
+    let (answers, ()) = tokio::join!(biased; concurrently(ledger, payments), run(backdoor, "COMMIT"));
+    answers
+}
+
+/// Ann pays Bob these amounts under these keys. The requests begin in this order.
+async fn concurrently(ledger: &Ledger, payments: &[(&str, i64)]) -> Vec<Option<Post>> {
     let pay = async |&(key, minor): &(&str, i64)| match ledger
         .handle(wall(), &Request::Transfer(pay(key, "wallet:ann", "wallet:bob", minor)))
         .await
@@ -85,7 +93,7 @@ async fn waiting_requests_share_a_commit_and_see_each_other() {
     let (ledger, mut backdoor) = funded("group_shared").await;
     let before = commits(&mut backdoor).await;
 
-    let answers = together(&ledger, &[("a", 60), ("a", 60), ("b", 60), ("c", 40)]).await;
+    let answers = together(&ledger, &mut backdoor, &[("a", 60), ("a", 60), ("b", 60), ("c", 40)]).await;
     assert_eq!(answers, [POSTED, Some(Post::Already), Some(Post::Refused), POSTED]);
     assert_eq!(commits(&mut backdoor).await - before, 1);
     assert_eq!(inspect(&ledger).await, [""; 0]);
@@ -94,19 +102,13 @@ async fn waiting_requests_share_a_commit_and_see_each_other() {
 #[tokio::test]
 async fn a_long_queue_commits_in_several_groups() {
     let (ledger, mut backdoor) = funded("group_long").await;
-    let tally = "CREATE TABLE tally (commits INT); \
-                 CREATE TRIGGER tallied AFTER INSERT ON postings BEGIN INSERT INTO tally SELECT commits FROM file_stamp; END";
-    run(&mut backdoor, tally).await;
+    let before = commits(&mut backdoor).await;
 
     let keys: Vec<String> = (0..100).map(|key| key.to_string()).collect();
     let payments: Vec<_> = keys.iter().map(|key| (key.as_str(), 1)).collect();
-    assert_eq!(together(&ledger, &payments).await, [POSTED; 100]);
+    assert_eq!(together(&ledger, &mut backdoor, &payments).await, [POSTED; 100]);
     assert_eq!(stored(&mut backdoor).await.1, 100);
-
-    let sizes =
-        backdoor.read("SELECT CAST(count(*) AS TEXT) FROM tally GROUP BY commits ORDER BY commits").await;
-    let sizes: Vec<usize> = sizes.unwrap().iter().map(|size| size.parse().unwrap()).collect();
-    assert_eq!(sizes.len(), 2, "{sizes:?}");
+    assert_eq!(commits(&mut backdoor).await - before, 2);
 }
 
 #[tokio::test]
@@ -116,7 +118,7 @@ async fn a_request_that_fails_halfway_is_undone_alone() {
     let before = commits(&mut backdoor).await;
 
     let keys = ["bad1", "a", "bad2", "b", "c", "bad3", "bad4", "d", "bad5"];
-    let answers = together(&ledger, &keys.map(|key| (key, 1))).await;
+    let answers = together(&ledger, &mut backdoor, &keys.map(|key| (key, 1))).await;
     assert_eq!(answers, keys.map(|key| if key.starts_with("bad") { UNKNOWN } else { POSTED }));
 
     assert_eq!(stored(&mut backdoor).await, (["a", "b", "c", "d"].map(String::from).into(), 4));
@@ -129,7 +131,7 @@ async fn a_failure_that_ends_the_transaction_fails_the_earlier_requests_too() {
     let (ledger, mut backdoor) = funded("group_rollback").await;
     trap(&mut backdoor, "SELECT RAISE(ROLLBACK, 'as on a full disk')").await;
 
-    let answers = together(&ledger, &[("a", 1), ("b", 1), ("bad", 1), ("c", 1)]).await;
+    let answers = together(&ledger, &mut backdoor, &[("a", 1), ("b", 1), ("bad", 1), ("c", 1)]).await;
     assert_eq!(answers, [UNKNOWN, UNKNOWN, UNKNOWN, POSTED]);
     assert_eq!(stored(&mut backdoor).await, (vec!["c".to_owned()], 1));
 }
@@ -142,17 +144,18 @@ async fn a_failed_commit_is_unknown_for_all_even_for_a_repeat_and_a_refusal() {
     run(&mut backdoor, tables).await;
     trap(&mut backdoor, "INSERT INTO orphans VALUES (1)").await;
 
-    let answers = together(&ledger, &[("a", 60), ("a", 60), ("b", 60), ("bad", 1), ("c", 1)]).await;
+    let answers =
+        together(&ledger, &mut backdoor, &[("a", 60), ("a", 60), ("b", 60), ("bad", 1), ("c", 1)]).await;
     assert_eq!(answers, [UNKNOWN; 5]);
     assert_eq!(stored(&mut backdoor).await, (Vec::new(), 0));
 
-    assert_eq!(together(&ledger, &[("b", 60)]).await, [POSTED]);
+    assert_eq!(together(&ledger, &mut backdoor, &[("b", 60)]).await, [POSTED]);
 }
 
 /// Pays 1 under this key, and is cancelled after so many polls.
 async fn cancelled(ledger: Arc<Ledger>, key: String, mut polls: u32) {
     let payments = [(key.as_str(), 1)];
-    let mut request = Box::pin(together(&ledger, &payments));
+    let mut request = Box::pin(concurrently(&ledger, &payments));
 
     poll_fn(|context| {
         polls -= 1;
@@ -179,7 +182,7 @@ async fn a_cancelled_request_leaves_neither_half_of_its_work_nor_a_lock() {
             if has_company {
                 // This one is first, because the spawned task has not run yet.
                 let key = format!("other-{polls}");
-                let answers = together(&ledger, &[(&key, 1)]).await;
+                let answers = concurrently(&ledger, &[(&key, 1)]).await;
                 assert!(answers == [UNKNOWN] || stored(&mut backdoor).await.0.contains(&key));
             }
             request.await.unwrap();
