@@ -167,7 +167,7 @@ pub async fn remove_future_rows(config: &Config) -> Result<String, StoreError> {
         StoreUrl::Postgres(url) => {
             let node = node_of(config)?;
             let mut store = Postgres::sealed(url, node, calendar, seals).await?;
-            (format!("node {node}"), store.remove_after(last).await?)
+            (format!("node {node}"), store.watch().guard(store.remove_after(last)).await??)
         }
     };
     let mut text =

@@ -9,6 +9,7 @@ mod offline;
 mod pool;
 mod schema;
 mod upgrade;
+mod watch;
 
 use firedrill_runtime::StoreError;
 use sqlx::Connection as _;
@@ -23,6 +24,7 @@ pub(super) use self::pool::{Opening, Place, Pool, Priority, Transaction};
 pub(super) use self::schema::MIGRATIONS as ROWS_MIGRATIONS;
 pub use self::schema::Postgres;
 pub(super) use self::upgrade::LEDGER_MIGRATIONS;
+pub(super) use self::watch::Watch;
 use super::adopt::adopt;
 use super::columns::Failure;
 use super::identity::Found;
@@ -38,31 +40,38 @@ pub(super) async fn open(
 ) -> Result<(Pool, Seals), StoreError> {
     let (options, mut first) = connect_to_ledger(url, Purpose::Write).await?;
     let server = Server { options: &options };
-    upgrade::list_versions(&mut first.connection).await.map_err(|why| server.not_migrated(&why))?;
-    let mut transaction = first.connection.begin().await.map_err(|why| server.problem(&why))?;
-    upgrade::take_turn(&mut transaction).await.map_err(|why| server.problem(&why))?;
-    let seals = ledger_tables(&server, &mut transaction, seals).await?;
-    confirmed(transaction.commit()).await.map_err(|why| server.problem(&why))?;
+
+    let upgrading = async {
+        upgrade::list_versions(&mut first.connection).await.map_err(|why| server.not_migrated(&why))?;
+        let mut transaction = first.connection.begin().await.map_err(|why| server.problem(&why))?;
+        upgrade::take_turn(&mut transaction).await.map_err(|why| server.problem(&why))?;
+        let seals = ledger_tables(&server, &mut transaction, seals).await?;
+        confirmed(transaction.commit()).await.map_err(|why| server.problem(&why))?;
+        Ok::<_, StoreError>(seals)
+    };
+    let seals = options.watch.guard(upgrading).await??;
+
     Ok((Pool::new(options, first, max_connections), seals))
 }
 
 /// Reads which ledger the database has, without creating or migrating anything.
 pub(super) async fn identify(url: &str) -> Result<Found, StoreError> {
     let (options, mut session) = connect_to_ledger(url, Purpose::Write).await?;
-    let found = Found::read(&mut session.connection).await;
+    let found = options.watch.guard(Found::read(&mut session.connection)).await?;
 
     let _closed = session.connection.close().await;
     found.map_err(|why| failed(&Server { options: &options }, why))
 }
 
 /// Begins a read-only transaction in the ledger's schema, which sees one moment for as long as it takes.
-pub(super) async fn snapshot(url: &str) -> Result<PgConnection, StoreError> {
+pub(super) async fn snapshot(url: &str) -> Result<(PgConnection, Watch), StoreError> {
     let (options, mut session) = connect_to_ledger(url, Purpose::Read).await?;
 
     // It locks no rows, so it may rest for longer than a node's transaction.
     let begin = format!("{}; SET LOCAL idle_in_transaction_session_timeout = 0", PgConnection::SNAPSHOT);
-    session.begin(&begin).await.map_err(|why| Server { options: &options }.problem(&why))?;
-    Ok(session.connection)
+    let begun = options.watch.guard(session.begin(&begin)).await?;
+    begun.map_err(|why| Server { options: &options }.problem(&why))?;
+    Ok((session.connection, options.watch))
 }
 
 /// Opens a session in the ledger's schema, and returns the options for more of them.
@@ -72,11 +81,14 @@ async fn connect_to_ledger(url: &str, purpose: Purpose) -> Result<(Options, Sess
     let mut session = Session::await_server(&options).await.map_err(|why| server.problem(&why))?;
 
     let mut pinned = options.clone();
-    if let Some(schema) =
-        locate::ledger_schema(&mut session.connection, purpose).await.map_err(|why| failed(&server, why))?
-    {
-        pinned.pin_schema(&mut session, &schema).await.map_err(|why| server.problem(&why))?;
-    }
+    let pinning = async {
+        if let Some(schema) = locate::ledger_schema(&mut session.connection, purpose).await? {
+            pinned.pin_schema(&mut session, &schema).await?;
+        }
+        Ok(())
+    };
+    options.watch.guard(pinning).await?.map_err(|why| failed(&server, why))?;
+
     Ok((pinned, session))
 }
 

@@ -161,29 +161,34 @@ async fn move_file(file: &mut File, earlier: Option<Moved>, url: &str, config: &
     }
 
     let (target, mut connection) = Target::connect(url).await.map_err(refused)?;
-    let mut transaction = connection.begin().await?;
-    target.prepare(&mut transaction, &Seals::of(config.store.secret.as_ref())).await.map_err(refused)?;
+    let moving = async {
+        let mut transaction = connection.begin().await?;
+        target.prepare(&mut transaction, &Seals::of(config.store.secret.as_ref())).await.map_err(refused)?;
 
-    let mut moved = identify(&mut transaction).await?;
-    if let Some(earlier) = earlier.as_ref().filter(|earlier| earlier.identity != moved.identity) {
-        return Err(refused(earlier.refusal(&path)));
-    }
+        let moved = identify(&mut transaction).await?;
+        if let Some(earlier) = earlier.as_ref().filter(|earlier| earlier.identity != moved.identity) {
+            return Err(refused(earlier.refusal(&path)));
+        }
 
-    let mut copier = Copier { source, seals, earlier, copied: BTreeMap::new() };
-    if has_ledger {
-        copier.copy(Part::Ledger, &mut transaction).await?;
-    }
-    if has_rows {
-        let node = node_of(config).map_err(refused)?;
-        info!(%node, "the issuance rows of the file become those of this node");
-        target.enter_rows(&mut transaction, node).await.map_err(refused)?;
-        copier.copy(Part::Rows, &mut transaction).await?;
-    }
+        let mut copier = Copier { source, seals, earlier, copied: BTreeMap::new() };
+        if has_ledger {
+            copier.copy(Part::Ledger, &mut transaction).await?;
+        }
+        if has_rows {
+            let node = node_of(config).map_err(refused)?;
+            info!(%node, "the issuance rows of the file become those of this node");
+            target.enter_rows(&mut transaction, node).await.map_err(refused)?;
+            copier.copy(Part::Rows, &mut transaction).await?;
+        }
 
-    if copier.earlier.is_none() {
-        moved.write(copier.source).await?;
-    }
-    confirmed(transaction.commit()).await?;
+        if copier.earlier.is_none() {
+            moved.write(copier.source).await?;
+        }
+        confirmed(transaction.commit()).await?;
+        Ok((moved, copier))
+    };
+    let (mut moved, copier) = target.watch().guard(moving).await.map_err(refused)??;
+
     moved.is_finished = true;
     moved.write(copier.source).await?;
 

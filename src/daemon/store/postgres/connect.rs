@@ -19,6 +19,7 @@ use tokio::time::timeout;
 
 use super::batch::{Prepared, run_commands};
 use super::confirm::confirmed;
+use super::watch::{Backend, Watch};
 use crate::database_url;
 use crate::store::instance::{Instance, fingerprint};
 use crate::store::of_another_version;
@@ -102,7 +103,7 @@ const SET_MARK: &str =
     "SELECT set_config('firedrill.session', pg_backend_pid() || ' ' || clock_timestamp(), false)";
 const MARK: &str = "SELECT current_setting('firedrill.session', true)";
 /// Tells the database from those on other servers and beside it. A physical copy differs in nothing but the server's start.
-const DATABASE: &str = "SELECT to_char(pg_postmaster_start_time() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS.US ') || oid \
+pub(super) const DATABASE: &str = "SELECT to_char(pg_postmaster_start_time() AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI:SS.US ') || oid \
                         FROM pg_database WHERE datname = current_database()";
 /// Changes when the tables are restored in place, which ends no session.
 const TABLES: &str = "COALESCE(to_regclass('_sqlx_migrations')::OID::BIGINT, 0)";
@@ -120,6 +121,7 @@ pub(super) struct Options {
     is_ambiguous: bool,
     /// Locked while it is found out, so that only one connection takes a second one for that.
     sessions: Arc<Mutex<Sessions>>,
+    pub(super) watch: Watch,
 }
 
 impl Options {
@@ -179,8 +181,9 @@ pub(super) fn options(url: &str) -> Result<Options, StoreError> {
     let sqlx = sqlx.disable_statement_logging();
     let is_ambiguous = database_url::is_ambiguous(url);
     let set = format!("{SET_USER_TIMEOUT}{RESET_SYNCHRONOUS_COMMIT} SELECT {SET_SYNCHRONOUS_COMMIT};");
-    Ok(Options { sqlx, set, is_ambiguous, sessions: Arc::new(Mutex::new(Sessions::Unknown)) }
-        .options(SETTINGS))
+    let sessions = Arc::new(Mutex::new(Sessions::Unknown));
+    let watch = Watch::new(&sqlx);
+    Ok(Options { sqlx, set, is_ambiguous, sessions, watch }.options(SETTINGS))
 }
 
 /// A connection, and the mark that it left in its session.
@@ -229,7 +232,10 @@ impl Session {
     /// Connects, and waits for a server that is just starting, as a pool of sqlx does.
     pub(super) async fn await_server(options: &Options) -> Result<Self, sqlx::Error> {
         let pool = PgPoolOptions::new().acquire_timeout(PATIENCE).connect_lazy_with(options.sqlx.clone());
-        Self::prepare(pool.acquire().await?.detach(), options).await
+        let connection = pool.acquire().await?.detach();
+
+        let prepared = timeout(PATIENCE + SECOND_PATIENCE, Self::prepare(connection, options)).await;
+        prepared.map_err(|_| sqlx::Error::PoolTimedOut)?
     }
 
     async fn prepare(mut connection: PgConnection, options: &Options) -> Result<Self, sqlx::Error> {
@@ -246,6 +252,9 @@ impl Session {
         );
         let mark = last_text(&mut connection, format!("{}{checks}{SET_MARK}", options.set)).await?;
         let database = last_text(&mut connection, DATABASE.to_owned()).await?.unwrap_or_default();
+        let process = server_process(&mut connection).await?;
+        options.watch.follow(Backend { process, database: database.clone() });
+
         Ok(Self {
             connection,
             mark,
@@ -325,8 +334,16 @@ impl Session {
 }
 
 /// What the last of these statements returns. None of them is prepared.
-async fn last_text(connection: &mut PgConnection, statements: String) -> Result<Option<String>, sqlx::Error> {
+pub(super) async fn last_text(
+    connection: &mut PgConnection,
+    statements: String,
+) -> Result<Option<String>, sqlx::Error> {
     connection.fetch_all(AssertSqlSafe(statements)).await?.last().map_or(Ok(None), |row| row.try_get(0))
+}
+
+/// Without a prepared statement, which would stay behind in a shared session.
+async fn server_process(connection: &mut PgConnection) -> Result<i32, sqlx::Error> {
+    connection.fetch_one("SELECT pg_backend_pid()").await?.try_get(0)
 }
 
 /// Whether the server has reported one of these errors.
@@ -373,14 +390,10 @@ async fn look_for_pooler(
     patience: Duration,
 ) -> Result<Option<Pooler>, sqlx::Error> {
     const ROUNDS: usize = 4;
-    /// Without a prepared statement, which would stay behind in a shared session.
-    async fn process(connection: &mut PgConnection) -> Result<i32, sqlx::Error> {
-        connection.fetch_one("SELECT pg_backend_pid()").await?.try_get(0)
-    }
-    let ours = process(first).await?;
+    let ours = server_process(first).await?;
     let second = async {
         let mut second = PgConnection::connect_with(options).await?;
-        Ok::<_, sqlx::Error>((process(&mut second).await?, second))
+        Ok::<_, sqlx::Error>((server_process(&mut second).await?, second))
     };
     let (theirs, mut second) = match timeout(patience, second).await {
         Err(_) => return Ok(Some(Pooler::Full)),
@@ -391,7 +404,8 @@ async fn look_for_pooler(
         Ok(second) => second?,
     };
     for _ in 0..ROUNDS {
-        let again = [process(first).await?, process(first).await?, process(&mut second).await?];
+        let again =
+            [server_process(first).await?, server_process(first).await?, server_process(&mut second).await?];
         if ours == theirs || again != [ours, ours, theirs] {
             return Ok(Some(Pooler::Shares));
         }

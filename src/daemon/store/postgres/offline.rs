@@ -8,7 +8,8 @@ use sqlx::Connection as _;
 use sqlx::postgres::PgConnection;
 
 use super::{
-    Options, Purpose, Server, Session, confirmed, connect_to_ledger, failed, ledger_tables, schema, upgrade,
+    Options, Purpose, Server, Session, Watch, confirmed, connect_to_ledger, failed, ledger_tables, schema,
+    upgrade,
 };
 use crate::store::adopt::adopt;
 use crate::store::columns::{Columns, Done, Failure};
@@ -28,14 +29,20 @@ pub(in crate::store) async fn seal(url: &str, seals: &Seals, nets: bool) -> Resu
     let (options, Session { mut connection, .. }) = connect_to_ledger(url, Purpose::Write).await?;
     let server = Server { options: &options };
     let failed = |why| failed(&server, why);
-    let mut transaction = connection.begin().await.map_err(|why| server.problem(&why))?;
-    be_alone(&mut transaction).await.map_err(failed)?;
-    let has_ledger = nets || upgrade::has_table(&mut transaction, "swept").await.map_err(failed)?;
-    if has_ledger {
-        ledger_tables(&server, &mut transaction, seals).await?;
-    }
-    seal_rows(&mut transaction, seals).await.map_err(failed)?;
-    confirmed(transaction.commit()).await.map_err(|why| server.problem(&why))?;
+
+    let changing = async {
+        let mut transaction = connection.begin().await.map_err(|why| server.problem(&why))?;
+        be_alone(&mut transaction).await.map_err(failed)?;
+        let has_ledger = nets || upgrade::has_table(&mut transaction, "swept").await.map_err(failed)?;
+        if has_ledger {
+            ledger_tables(&server, &mut transaction, seals).await?;
+        }
+        seal_rows(&mut transaction, seals).await.map_err(failed)?;
+        confirmed(transaction.commit()).await.map_err(|why| server.problem(&why))?;
+        Ok::<_, StoreError>(has_ledger)
+    };
+    let has_ledger = options.watch.guard(changing).await??;
+
     // The next command must not take this connection for a node.
     let _closed = connection.close().await;
     Ok(has_ledger)
@@ -50,12 +57,18 @@ pub(in crate::store) async fn repair(
     let (options, Session { mut connection, .. }) = connect_to_ledger(url, Purpose::Write).await?;
     let server = Server { options: &options };
     let failed = |why| failed(&server, why);
-    let mut transaction = connection.begin().await.map_err(|why| server.problem(&why))?;
-    be_alone(&mut transaction).await.map_err(failed)?;
-    let seals = ledger_tables(&server, &mut transaction, seals).await?;
-    let mut db = Db { sql: &mut *transaction, seals: &seals };
-    let repaired = ledger::repair(&mut db, &Copy::default(), unverified).await.map_err(failed)?;
-    confirmed(transaction.commit()).await.map_err(|why| server.problem(&why))?;
+
+    let changing = async {
+        let mut transaction = connection.begin().await.map_err(|why| server.problem(&why))?;
+        be_alone(&mut transaction).await.map_err(failed)?;
+        let seals = ledger_tables(&server, &mut transaction, seals).await?;
+        let mut db = Db { sql: &mut *transaction, seals: &seals };
+        let repaired = ledger::repair(&mut db, &Copy::default(), unverified).await.map_err(failed)?;
+        confirmed(transaction.commit()).await.map_err(|why| server.problem(&why))?;
+        Ok::<_, StoreError>(repaired)
+    };
+    let repaired = options.watch.guard(changing).await??;
+
     let _closed = connection.close().await;
     Ok(repaired)
 }
@@ -68,6 +81,10 @@ impl Target {
     pub(in crate::store) async fn connect(url: &str) -> Result<(Self, PgConnection), StoreError> {
         let (options, session) = connect_to_ledger(url, Purpose::Write).await?;
         Ok((Self(options), session.connection))
+    }
+
+    pub(in crate::store) const fn watch(&self) -> &Watch {
+        &self.0.watch
     }
 
     const fn server(&self) -> Server<'_> {

@@ -15,7 +15,7 @@ use sqlx::Connection as _;
 use sqlx::postgres::PgConnection;
 
 use super::connect::{Options, Session};
-use super::{PATIENCE, Server, confirmed, options};
+use super::{PATIENCE, Server, Watch, confirmed, options};
 use crate::store::adopt::adopt;
 use crate::store::columns::{Done, Failure};
 use crate::store::migrator;
@@ -60,8 +60,7 @@ pub struct Schema {
 
 impl Schema {
     /// Opens the schema of a node, creates it if it does not exist, and updates its tables.
-    async fn open(url: &str, node: &NodeId, seals: Seals) -> Result<Self, StoreError> {
-        let options = options(url)?;
+    async fn open(options: Options, node: &NodeId, seals: Seals) -> Result<Self, StoreError> {
         let name = name_of(node)?;
         let mut schema = Self { options, node: node.clone(), name, opened: None, session: None, seals };
         for _ in 1..TRIES {
@@ -241,7 +240,9 @@ impl Rows<Schema> {
         calendar: Calendar,
         seals: Seals,
     ) -> Result<Self, StoreError> {
-        Self::on(Schema::open(url, node, seals).await?, calendar).await
+        let options = options(url)?;
+        let watch = options.watch.clone();
+        watch.guard(async { Self::on(Schema::open(options, node, seals).await?, calendar).await }).await?
     }
 
     /// Opens the rows of a node, for [`Rows::reset`].
@@ -252,7 +253,16 @@ impl Rows<Schema> {
         calendar: Calendar,
         copy: Option<&str>,
     ) -> Result<String, StoreError> {
-        Self::reset(Schema::open(url, node, seals).await?, calendar, copy).await
+        let options = options(url)?;
+        let watch = options.watch.clone();
+        watch
+            .guard(async { Self::reset(Schema::open(options, node, seals).await?, calendar, copy).await })
+            .await?
+    }
+
+    /// For work on these rows that has no timeout.
+    pub(in crate::store) fn watch(&self) -> Watch {
+        self.database.options.watch.clone()
     }
 }
 

@@ -148,14 +148,18 @@ impl RowsBackend for SharedRows {
         Box::pin(async move {
             let (Some(issuance), Some(netting)) = (&config.issuance, &config.netting) else { return Ok(()) };
             let seals = Seals::of(config.store.secret.as_ref());
-            self.rows.lock().await.inherit(issuance, netting, &seals, credited).await
+            let mut rows = self.rows.lock().await;
+            rows.watch().guard(rows.inherit(issuance, netting, &seals, credited)).await?
         })
     }
 }
 
 impl Store for SharedRows {
     fn load(&mut self) -> StoreFuture<'_, Result<Recovered, StoreError>> {
-        Box::pin(async { self.rows.lock().await.load().await })
+        Box::pin(async {
+            let mut rows = self.rows.lock().await;
+            rows.watch().guard(rows.load()).await?
+        })
     }
 
     fn persist(&mut self, batch: Batch) -> StoreFuture<'_, Written> {

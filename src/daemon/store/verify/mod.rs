@@ -97,8 +97,8 @@ impl<'a> Verifier<'a> {
                 checked
             }
             StoreUrl::Postgres(url) => {
-                let mut connection = postgres::snapshot(url).await?;
-                let checked = self.postgres(&mut connection).await;
+                let (mut connection, watch) = postgres::snapshot(url).await?;
+                let checked = watch.guard(self.postgres(&mut connection)).await?;
                 let _nothing_was_written = sqlx::Connection::close(connection).await;
                 checked
             }

@@ -4,6 +4,7 @@
 
 mod clock;
 mod groups;
+mod half_open;
 mod keys;
 mod races;
 mod reads;
