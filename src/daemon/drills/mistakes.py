@@ -143,14 +143,22 @@ def forget_to_stop(deployment: Deployment) -> None:
     """Runs a second node, and the commands that need a stopped one, beside a running node."""
     host = random.choice(deployment.hosts)
     flags = [flag for flag in ["--seal", "--repair", "--reset-rows"] if nodes.has_flag(deployment, host, flag)]
+    codes = []
     for flag in flags:
         ran = nodes.try_to_maintain(deployment, host, flag)
         books.expect(ran.code == 1, "a command refuses a store that is in use", (flag, ran))
+        codes.append(ran.code)
 
     addresses = "FIREDRILL_SERVER__BIND_ADDR=127.0.0.1:3001 FIREDRILL_CLUSTER__BIND_ADDR=127.0.0.1:7947"
     alone = "FIREDRILL_CLUSTER__CLUSTER_NAME=second"
     ran = Host(host).try_to_run(f"{addresses} {alone} timeout 30 {nodes.command(deployment, host)}")
     books.expect(ran.code == 1, "a second process does not start on the store of a node", ran)
+    codes.append(ran.code)
+
+    # A fault had taken the node's connection, and with it its lock. The node now asks for a restart.
+    if any(code != 1 for code in codes):
+        nodes.stop(host)
+        nodes.start(deployment, host)
 
 
 def leave_transaction_open(deployment: Deployment) -> None:
