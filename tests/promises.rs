@@ -235,3 +235,14 @@ step = [
 ]";
     drills("promises-dead-rows", text).says("run @drill.toml", 0, "PASS");
 }
+
+/// In the first drill a peer has no room for the name of a counter. In the second, an issuer whose disk skips its syncs regains its
+/// majority, and stops reporting a standstill just before it seals.
+#[tier::ci]
+#[test]
+fn a_node_is_blamed_neither_for_a_full_table_of_counters_nor_for_a_disk_that_takes_writes() {
+    let drills = drills("promises-false-alarms", SETTINGS);
+
+    drills.says("fuzz --profile promises --seeds 9605124343..9605124344", 0, "");
+    drills.says("fuzz --profile promises --seeds 9605074249..9605074250", 0, "");
+}

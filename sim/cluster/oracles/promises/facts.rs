@@ -48,8 +48,8 @@ pub(super) struct Process {
     /// When it last stopped being alone.
     pub(super) met_peer_at: Option<Instant>,
     pub(super) has_caught_up: bool,
-    /// The number of counters after its latest increment, and whether it refused that increment.
     pub(super) counter_names: usize,
+    /// Whether it refused its latest increment.
     pub(super) has_refused_counter: bool,
     /// What the core contributes to readiness.
     pub(super) is_ready: bool,
@@ -57,6 +57,8 @@ pub(super) struct Process {
     pub(super) lease: Lease,
     pub(super) tip_rose_at: Instant,
     pub(super) sealed_at: Option<Instant>,
+    /// When it last had a row of its own on the way to its disk.
+    pub(super) sealing_at: Option<Instant>,
     /// When it last became the issuer.
     pub(super) promoted_at: Option<Instant>,
     /// The nodes among which it places scopes.
@@ -74,6 +76,8 @@ pub(super) struct Host {
     pub(super) last_ending_at: Option<Instant>,
     pub(super) last_downtime: Option<Duration>,
     pub(super) has_bad_disk: bool,
+    /// A disk that is slow, or that skips its syncs, is bad and still takes writes.
+    pub(super) has_unwritable_disk: bool,
     /// When its disk, or the operator's pause of its issuance, last changed.
     pub(super) changed_at: Instant,
     /// The hosts that its frames do not reach.
@@ -461,6 +465,8 @@ impl Facts {
             }
             Fault::Disk { host, disk } => {
                 self.hosts[host.0].has_bad_disk = *disk != DiskHealth::GOOD;
+                self.hosts[host.0].has_unwritable_disk =
+                    matches!(disk, DiskHealth::Full(_) | DiskHealth::Dead);
                 self.hosts[host.0].changed_at = now;
                 self.has_all_rows &= !matches!(disk, DiskHealth::Unsynced(_));
             }

@@ -57,6 +57,9 @@ impl Facts {
         if changed.news {
             affected = affected.and(self.follow_events(step));
         }
+        if changed.document {
+            self.hosts[step.host.0].process.counter_names = step.node.document().counters.len();
+        }
         if changed.document
             && self.increment.as_ref().is_some_and(|tracer| !tracer.reached.contains(step.host))
         {
@@ -261,6 +264,11 @@ impl Facts {
         let is_ready = has_caught_up && stands_by;
         let lease = if has_turned { self.lease_of(node) } else { process.lease };
 
+        if node.issuance().is_some_and(|issuance| issuance.sealing_row().is_some()) {
+            self.hosts[step.host.0].process.sealing_at = Some(self.now);
+        }
+
+        let process = self.process(step.host);
         let affected = if (has_caught_up, is_ready) != (process.has_caught_up, process.is_ready) {
             Affected::All
         } else if lease != process.lease {

@@ -48,8 +48,10 @@ fn count(situation: &mut Situation) {
 fn increment_spreads(facts: &Facts, host: HostIx) -> Option<Due> {
     let tracer = facts.increment.as_ref().filter(|tracer| tracer.origin == host)?;
     let is_settled = facts.settled_since()? < tracer.at && facts.process(host).has_caught_up;
+    // A node whose names are used up has to refuse a new one.
+    let has_room = facts.running.iter().all(|node| facts.process(node).counter_names < COUNTER_NAMES_MAX);
 
-    (is_settled && facts.running.len() > 1 && !facts.settings.is_large())
+    (is_settled && has_room && facts.running.len() > 1 && !facts.settings.is_large())
         .then(|| Due::new(tracer.at, facts.running.minus(tracer.reached).is_empty()))
 }
 
