@@ -1,4 +1,4 @@
-//! A module of the testbed, or of the cluster's harness, uses only what comes before it in the order of the stages.
+//! A module of the testbed, of the cluster's harness or of the back end for programs uses only what comes before it in the order of the stages.
 //!
 //! A use counts for the module that defines the item, whatever re-exports lie between. So a released path may lead to a later stage,
 //! but only code outside the package takes it.
@@ -11,7 +11,7 @@ use super::{File, files, report};
 /// The source folder of a package, and its modules in order.
 struct Package {
     folder: &'static str,
-    /// The modules of each stage, with the folder that they share.
+    /// The modules of each stage, with the folder that they share. Modules that are joined by `+` may use each other.
     stages: &'static [(&'static str, &'static str)],
 }
 
@@ -37,6 +37,18 @@ const CLUSTER: Package = Package {
         ("", "outcome digest drill"),
         ("", "explain report why shrink fuzz"),
         ("", "artifact backend compat"),
+    ],
+};
+
+const PROGRAMS: Package = Package {
+    folder: "sim/host/src/",
+    stages: &[
+        ("", "abi id_map placeholders platform protocols"),
+        ("", "workloads"),
+        ("", "container+file+fs+kernel+loader+mm+net+observe+syscall"),
+        ("", "stack"),
+        ("", "inspect"),
+        ("", "programs sim"),
     ],
 };
 
@@ -126,11 +138,12 @@ fn check(package: &Package, files: &[File]) -> (Vec<String>, usize) {
         modules.insert(path.map(str::to_owned).collect::<Path>(), parse(file));
     }
 
-    let mut order: Vec<Path> = Vec::new();
-    for (folder, names) in package.stages {
-        order.extend(names.split(' ').map(|name| split(format!("{folder}::{name}").trim_start_matches(':'))));
+    let mut order: Vec<Vec<Path>> = Vec::new();
+    for (folder, groups) in package.stages {
+        let path_of = |name| split(format!("{folder}::{name}").trim_start_matches(':'));
+        order.extend(groups.split(' ').map(|group| group.split('+').map(path_of).collect()));
     }
-    let rank = |module: &Path| order.iter().position(|listed| module.starts_with(listed));
+    let rank = |module: &Path| order.iter().position(|group| group.iter().any(|it| module.starts_with(it)));
 
     let mut offences = Vec::new();
     let mut uses = 0;
@@ -158,7 +171,8 @@ fn check(package: &Package, files: &[File]) -> (Vec<String>, usize) {
             });
             match defined {
                 Some(used) if used > own => {
-                    offences.push(format!("{name} uses {written}, which is in {}", order[used].join("::")));
+                    let group: Vec<String> = order[used].iter().map(|module| module.join("::")).collect();
+                    offences.push(format!("{name} uses {written}, which is in {}", group.join("+")));
                 }
                 _ if is_alias => offences.push(format!("{name} uses the alias {written}")),
                 _ => {}
@@ -171,10 +185,10 @@ fn check(package: &Package, files: &[File]) -> (Vec<String>, usize) {
 #[test]
 fn imports_follow_the_order_of_the_stages() {
     let files = files(&["rs"]);
-    for package in [TESTBED, CLUSTER] {
+    for (package, uses_min) in [(TESTBED, 1_000), (CLUSTER, 1_000), (PROGRAMS, 300)] {
         let (offences, uses) = check(&package, &files);
 
-        assert!(uses > 1_000, "only {uses} uses in {}: does the search still work?", package.folder);
+        assert!(uses > uses_min, "only {uses} uses in {}: does the search still work?", package.folder);
         report(
             &offences,
             "Import an item from its own stage. Move it to an earlier stage, or its user to a later one. \

@@ -3,7 +3,7 @@
 use rustix::io::Errno;
 use zerocopy::{FromBytes, FromZeros, Immutable, IntoBytes};
 
-pub(crate) use crate::platform::memory::PAGE;
+pub(crate) const PAGE: u64 = 4096;
 
 /// An address in a program.
 pub(crate) type Addr = u64;

@@ -44,7 +44,10 @@ mod kernel;
 mod loader;
 mod mm;
 mod net;
+mod observe;
+mod placeholders;
 mod platform;
+mod programs;
 mod protocols;
 mod sim;
 mod stack;
@@ -57,10 +60,10 @@ pub use loader::Program;
 pub use net::packet::{Hosts, Packet};
 #[doc(hidden)]
 pub use platform::restart_with_limited_stack;
+pub use programs::Programs;
 pub use sim::Sim;
 pub use stack::config::Config;
 pub use stack::host::{Ask, Host, Seen, SharedDisk};
-pub use stack::system::Programs;
 pub use stack::visit::Told;
 // For the test that generates the reference page.
 #[doc(hidden)]

@@ -4,10 +4,10 @@ use rustix::io::Errno;
 
 use super::{File, OpenFile, Style};
 use crate::abi::SigInfo;
-use crate::inspect::connections::{note_receive, note_send};
-use crate::inspect::recording::record;
 use crate::kernel::{Channel, Effect, Kernel};
 use crate::net::{Address, Control, Received, SocketId, Target};
+use crate::observe::connections::{note_receive, note_send};
+use crate::observe::recording::record;
 
 #[derive(Clone, Copy)]
 pub(crate) struct SocketFile {

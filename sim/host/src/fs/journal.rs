@@ -23,7 +23,7 @@ use self::writeback::Timers;
 use super::data::Pages;
 use super::{FileSystem, Ino, Name, Pin};
 use crate::abi::PAGE;
-use crate::inspect::recording::{Stamp, stamp};
+use crate::observe::recording::{Stamp, stamp};
 
 /// Beyond these the machine writes the oldest changes early, as Linux does when too much is dirty.
 const NAME_CHANGES_MAX: usize = 4096;

@@ -1,7 +1,7 @@
 //! What a new disk has in place of the real machine's devices, accounts, names and time zone.
 
 use std::os::unix::ffi::OsStrExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use super::base::age;
 use super::{Body, Data, Device, Directory, FileSystem, Ino, Inode, Pin, Position};
@@ -245,4 +245,9 @@ fn accounts(path: &str) -> String {
     };
     let real = std::fs::read_to_string(path).unwrap_or_default();
     real.lines().filter(is_of_a_service).flat_map(|line| [line, "\n"]).collect()
+}
+
+/// The folder where programs run: that of this command, so that they find what is beside it.
+pub(crate) fn folder() -> PathBuf {
+    std::env::current_dir().unwrap_or_else(|_| Path::new("/").to_owned())
 }

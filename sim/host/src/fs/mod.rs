@@ -35,7 +35,7 @@ pub(crate) use self::data::{Data, Page};
 pub(crate) use self::inode::{Body, Device, Directory, Ino, Inode, Name, Pin};
 use self::journal::Journal;
 pub(crate) use self::journal::{Fate, Loss, Lost, LostKind, Promises, Protection, Scope, Sync};
-pub(crate) use self::layout::{ALIASES, ASSERTIONS, USER, working_directory};
+pub(crate) use self::layout::{ALIASES, ASSERTIONS, USER, folder, working_directory};
 pub(crate) use self::position::{MountId, Position};
 use self::records::Records;
 pub(crate) use self::records::Writer;

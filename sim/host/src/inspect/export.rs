@@ -14,9 +14,9 @@ use firedrill::say::exact_seconds;
 use firedrill::scenario::DrillSpec;
 use firedrill_world::{Fault, HostIx, Instant};
 
-use super::recording::Recording;
 use super::{Unjudged, pcap, power_on};
 use crate::fs::{Body, FileSystem};
+use crate::observe::recording::Recording;
 use crate::platform::alone::in_a_copy;
 use crate::stack::host::Host;
 

@@ -6,8 +6,8 @@ use firedrill::say::{counted, seconds};
 use firedrill::scenario::DrillSpec;
 use firedrill_world::HostIx;
 
-use super::recording::{self, Recording, Stamp, Synced};
 use crate::fs::{Lost, LostKind};
+use crate::observe::recording::{self, Recording, Stamp, Synced};
 
 fn flaw(sync: &recording::Sync) -> Option<&'static str> {
     match sync.ended {

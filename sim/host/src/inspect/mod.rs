@@ -1,25 +1,19 @@
 //! `firedrill look`, and the evidence for `explain`: what is done with the nodes of a run that is held at a moment.
 
 mod command;
-pub(crate) mod connections;
+mod connections;
 mod core;
 mod export;
 mod losses;
-mod messages;
 mod pcap;
-mod processes;
-pub(crate) mod recording;
-mod site;
-mod stacks;
 
 use firedrill::inspect::{Aim, Evidence, Held, Inspector, Look, Repair};
 use firedrill::scenario::DrillSpec;
 use firedrill_world::{Fault, HostIx, Instant, Observer, Sim};
 
 use self::export::Export;
-pub(crate) use self::processes::{examine_the_dying, note_interruption};
-use self::recording::{Recorder, Recording, record};
-pub(crate) use self::site::crash_site;
+use crate::observe::recording::{Recorder, Recording, record};
+use crate::observe::{messages, processes};
 use crate::stack::host::Host;
 
 pub(crate) struct Inspection {
@@ -79,7 +73,12 @@ impl Inspector<Host> for Inspection {
                     evidence.probes = recording.probes.iter().cloned().collect();
                 });
                 evidence.half_open = connections::half_open(held.sim);
-                evidence.processes = processes::running(held.sim, &nodes);
+                for host in nodes {
+                    let now = held.sim.clock(host).unwrap_or_default().instant;
+                    if let Some(machine) = held.sim.machine_mut(host) {
+                        evidence.processes.extend(processes::running(&mut machine.kernel(), now));
+                    }
+                }
             }
             Aim::Command(args) => evidence.failure = command::run(&mut held, nodes[0], args)?,
             Aim::Core(file, process) => core::write(&mut held, nodes[0], &file, process.as_deref())?,

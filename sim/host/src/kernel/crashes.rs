@@ -192,7 +192,7 @@ impl Kernel {
         let gives_up =
             crash == Some(Status::Abort) && strike.is_some_and(|strike| strike.contact == Contact::Process);
         let site = match self.process_mut().crash_signals.origin.take() {
-            Some(origin) if crash.is_some() && !gives_up => crate::inspect::crash_site(self, &origin),
+            Some(origin) if crash.is_some() && !gives_up => crate::observe::crash_site(self, &origin),
             Some(_) | None => None,
         };
         Circumstances { site, crash, strike }

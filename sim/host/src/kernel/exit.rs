@@ -153,7 +153,7 @@ impl Kernel {
 
     /// Ends the current process.
     pub(crate) fn exit_process(&mut self, death: Death) {
-        crate::inspect::examine_the_dying(self, &death);
+        crate::observe::examine_the_dying(self, &death);
         let pid = self.current.pid;
         let circumstances = self.examine_death(&death);
         let exiting = matches!(death, Death::Exit(_)).then_some(self.current.tid);

@@ -62,11 +62,11 @@ use crate::file::Files;
 use crate::fs::locks::{Holder, Locks};
 use crate::fs::{Disk, Fate, FileSystem, Loss, Promises};
 use crate::id_map::IdMap;
-use crate::inspect::recording::record;
 use crate::loader::Program;
 use crate::mm::{Memory, SpaceId};
 use crate::net::Network;
 use crate::net::packet::Hosts;
+use crate::observe::recording::record;
 use crate::syscall::trace::Trace;
 
 /// How a process is started.
@@ -443,7 +443,7 @@ impl Drop for Kernel {
     fn drop(&mut self) {
         self.fs.attach_volumes();
         if !std::thread::panicking() {
-            self.processes.keys().for_each(|pid| crate::inspect::note_interruption(self, *pid));
+            self.processes.keys().for_each(|pid| crate::observe::note_interruption(self, *pid));
             self.net.note_power_off();
             record(|recording| recording.ends.push((self.net.hosts.own_index(), recording.now())));
             for process in self.processes.values().filter(|process| !process.is_zombie()) {

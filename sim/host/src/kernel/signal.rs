@@ -251,10 +251,10 @@ impl Kernel {
 
     /// Ends a process as soon as one of its threads runs.
     pub(crate) fn kill(&mut self, pid: Pid, death: Death) {
-        crate::inspect::note_interruption(self, pid);
+        crate::observe::note_interruption(self, pid);
         let Some(process) = self.processes.get_mut(&pid) else { return };
         if process.killed.is_none() && pid == self.current.pid {
-            crate::inspect::recording::record(|recording| recording.killer = self.current.tid);
+            crate::observe::recording::record(|recording| recording.killer = self.current.tid);
         }
         process.killed.get_or_insert(death);
         for tid in process.threads.clone() {

@@ -13,8 +13,8 @@ use super::strikes::FailedCall;
 use super::{Kernel, SysResult, Wait};
 use crate::abi::Tid;
 use crate::fs::{Disk, FileSystem, Ino, Sync};
-use crate::inspect::recording::{self, Synced, record};
 use crate::net::TimeWait;
+use crate::observe::recording::{self, Synced, record};
 
 /// Memory pressure evicts the pages of every second failed sync: after a millisecond, doubled up to so many times.
 const EVICTION_DOUBLINGS_MAX: u64 = 10;

@@ -14,7 +14,7 @@ use super::tap::{Message, Tap};
 use super::tcp::Stream;
 use super::{Listener, Network, Protocol, Received, Socket, SocketId, Target};
 use crate::abi::{ANY, ERR, HUP, IN, OUT, RDHUP, require, when};
-use crate::inspect::connections::{note_forgotten, note_state};
+use crate::observe::connections::{note_forgotten, note_state};
 
 /// `net.ipv4.ip_local_port_range`
 pub(super) const EPHEMERAL: Range<u16> = 32_768..61_000;

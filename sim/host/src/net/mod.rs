@@ -418,7 +418,7 @@ impl Network {
     }
 
     fn launch(&mut self, packet: Packet) {
-        crate::inspect::recording::capture(&packet);
+        crate::observe::recording::capture(&packet);
         if self.hosts.is_own(packet.to.ip()) {
             self.loopback.push_back(packet)
         } else {

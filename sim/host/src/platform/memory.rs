@@ -16,8 +16,7 @@ use std::ptr;
 use rustix::io::Errno;
 
 use super::{GUESTS, PARKING};
-
-pub(crate) const PAGE: u64 = 4096;
+use crate::abi::PAGE;
 
 fn checked(at: u64, length: u64) -> *mut libc::c_void {
     assert!(at >= GUESTS.start && at.saturating_add(length) <= PARKING.end, "{at:#x} is no program's memory");

@@ -13,8 +13,8 @@ use firedrill::scenario::{Dialect, DrillSpec};
 use firedrill::stop::{SharedFlag, Stop};
 use firedrill::{Apart, HostIx, Words};
 
-use super::proof::{self, HOST_VAR};
-use crate::stack::system::Programs;
+use crate::programs::Programs;
+use crate::stack::proof::{self, HOST_VAR};
 
 /// The functions of one [`Sim`](super::Sim).
 #[derive(Clone)]

@@ -1,7 +1,6 @@
 //! Hosts that are functions of a test: each runs in a process of its own, on a simulated machine.
 
 mod driver;
-pub(crate) mod proof;
 
 use std::any::type_name;
 use std::cell::RefCell;
@@ -17,7 +16,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use self::driver::Functions;
-use self::proof::HOST_VAR;
+use crate::stack::proof::{self, HOST_VAR};
 
 /// Tells the process of a host which `Sim` of its test it belongs to.
 const SIM_VAR: &str = "FIREDRILL_SIM";

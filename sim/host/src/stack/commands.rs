@@ -18,7 +18,7 @@ pub(super) const NOT_FOUND: i32 = 127;
 pub(super) const ADD_TO_PATH: &str = "; if it is installed, add its directory to `path`";
 
 #[derive(Debug)]
-pub(super) struct Command {
+pub(crate) struct Command {
     pub(super) task: Task,
     pub(super) text: String,
     /// The command line, unless a shell reads the text.
@@ -96,7 +96,7 @@ struct Driver {
 }
 
 #[derive(Default)]
-pub(super) struct Commands {
+pub(crate) struct Commands {
     waiting: Vec<(Instant, Command)>,
     running: BTreeMap<JobId, Running>,
     /// The procedures behind the one that waits or runs.

@@ -1,7 +1,7 @@
 //! `[config]` of a drill: which program runs on the nodes, and how clients speak with it.
 
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Duration;
 
 use firedrill::HostIx;
@@ -10,14 +10,15 @@ use firedrill::scenario::stack::{RoleProbe, Section, Service, Stack};
 use firedrill::text::Secrets;
 use serde::Deserialize;
 
-use super::exchange::{Around, Exchange, Speaks};
 use super::health::{HealthCheck, HealthKeys};
-use super::placeholders::{self, Syntax};
+use super::image;
 use super::program::CommandLine;
-use crate::container::{self, Container};
+use crate::container::Container;
 use crate::fs::{Fate, Promises};
 use crate::net::packet::Hosts;
+use crate::placeholders::{self, Syntax};
 use crate::workloads::Workload;
+use crate::workloads::exchange::{Around, Exchange, Speaks};
 
 /// How long a service gets to end on `SIGTERM`, as under Kubernetes. PostgreSQL would wait for its last client.
 const STOP_GRACE: Duration = Duration::from_secs(30);
@@ -106,7 +107,7 @@ pub struct Config {
 }
 
 impl Config {
-    pub(super) fn read(table: &Table, host: HostIx, stack: &Stack, problems: &mut Problems) -> Option<Self> {
+    pub(crate) fn read(table: &Table, host: HostIx, stack: &Stack, problems: &mut Problems) -> Option<Self> {
         let service = stack.service_of(host);
         let mut config = match table.get("image") {
             Some(_) => Self::read_container(table, service, problems)?,
@@ -145,10 +146,10 @@ impl Config {
 
         let mut rest = table.clone();
         let is_own =
-            |key: &str| ["program", "stop_signal"].contains(&key) || container::keys::NAMES.contains(&key);
+            |key: &str| ["program", "stop_signal"].contains(&key) || image::keys::NAMES.contains(&key);
         let entries = rest.entries.extract_if(.., |entry| is_own(&entry.key)).collect();
         let config: Self = configured(&rest, problems)?;
-        let keys: container::keys::Keys = configured(&Table { span: table.span, entries }, problems)?;
+        let keys: image::keys::Keys = configured(&Table { span: table.span, entries }, problems)?;
 
         match keys.into_container() {
             Ok((container, args)) => {
@@ -167,7 +168,7 @@ impl Config {
     }
 
     fn read_installed(table: &Table, service: Option<&Service>, problems: &mut Problems) -> Option<Self> {
-        if let Some(entry) = container::keys::NAMES.iter().find_map(|key| table.get(key)) {
+        if let Some(entry) = image::keys::NAMES.iter().find_map(|key| table.get(key)) {
             problems
                 .add(entry.key_span, format!("`{}` is a setting of a container", entry.key), "needs `image`")
                 .help("name an `image`, or remove this key");
@@ -452,7 +453,7 @@ impl TryFrom<String> for Signal {
     type Error = String;
 
     fn try_from(name: String) -> Result<Self, String> {
-        container::keys::signal(&name).map(Self)
+        image::keys::signal(&name).map(Self)
     }
 }
 
@@ -520,9 +521,4 @@ impl<'a> Place<'a> {
             _ => return None,
         })
     }
-}
-
-/// The folder where programs run: that of this command, so that they find what is beside it.
-pub(crate) fn folder() -> PathBuf {
-    std::env::current_dir().unwrap_or_else(|_| Path::new("/").to_owned())
 }

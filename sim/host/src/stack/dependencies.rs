@@ -36,7 +36,7 @@ fn unready_dependency<'c, S: System<Node = Host>>(
 }
 
 /// The invariant `ready`.
-pub(super) fn all_are_ready<S: System<Node = Host>>(cluster: &Cluster<'_, S>) -> Result<(), String> {
+pub(crate) fn all_are_ready<S: System<Node = Host>>(cluster: &Cluster<'_, S>) -> Result<(), String> {
     let unready = || cluster.running().filter(|(_, node)| !node.is_ready());
     let Some(first) = unready().next() else { return Ok(()) };
 
@@ -61,7 +61,7 @@ pub(super) fn all_are_ready<S: System<Node = Host>>(cluster: &Cluster<'_, S>) ->
 }
 
 /// The invariant `ends`.
-pub(super) fn all_have_ended<S: System<Node = Host>>(cluster: &Cluster<'_, S>) -> Result<(), String> {
+pub(crate) fn all_have_ended<S: System<Node = Host>>(cluster: &Cluster<'_, S>) -> Result<(), String> {
     let Some((host, node)) = cluster.running().find(|(_, node)| node.has_work()) else { return Ok(()) };
 
     let reason = match unready_dependency(cluster, host) {

@@ -12,7 +12,7 @@ const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
 /// the environment does not depend on the machine.
 const NO_RDRAND: (&str, &str) = ("OPENSSL_ia32cap", "~0x4000000000000000:~0x40000");
 
-pub(super) fn environment(config: &Config, place: &Place<'_>) -> Vec<(String, String)> {
+pub(crate) fn environment(config: &Config, place: &Place<'_>) -> Vec<(String, String)> {
     let mut all = BTreeMap::from(assertion::variables());
     all.insert(NO_RDRAND.0.to_owned(), NO_RDRAND.1.to_owned());
     if let Some(container) = config.container() {

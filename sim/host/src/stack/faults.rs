@@ -12,7 +12,7 @@ const PORT: Key =
 const FILE: Key =
     key("file", Kind::TEXT, "Part of the file's path [default: any file that programs have written].");
 
-pub(super) const VERBS: &[Verb] = &[
+pub(crate) const VERBS: &[Verb] = &[
     Verb {
         name: "crash",
         keys: &[

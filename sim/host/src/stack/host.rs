@@ -23,22 +23,23 @@ use firedrill_world::{
 pub(crate) use self::guest::Awaits;
 use self::guest::Guest;
 use self::state::StateAnswer;
-pub(super) use self::supervisor::{Instruction, RESTART_AFTER};
+pub(crate) use self::supervisor::Instruction;
+pub(super) use self::supervisor::RESTART_AFTER;
 use self::supervisor::{Life, Supervisor};
 use super::assertion;
 use super::commands::{Command, Commands, title};
 use super::config::{Config, Probe, Restart};
-use super::exchange::Exchange;
 use super::faults::Order;
 use super::visit::{Purpose, Told, Visit};
 use crate::fs::{Disk, Loss};
-use crate::inspect::recording::{capture, record};
 use crate::kernel::Attached;
 use crate::kernel::{End, Kernel, Launch, Line, Node, earliest};
 use crate::net::packet::{Packet, is_for_many};
 use crate::net::tap::REPEATER;
-use crate::sim::proof::Proof;
-use crate::workloads::Agent;
+use crate::observe::recording::{capture, record};
+use crate::stack::agent::Agent;
+use crate::stack::proof::Proof;
+use crate::workloads::exchange::Exchange;
 
 /// Where clients come from.
 const CLIENTS: Ipv4Addr = Ipv4Addr::new(10, 255, 0, 1);
@@ -113,7 +114,7 @@ pub struct Host {
     /// Whether the main process has crashed while it was being stopped, and orphans have kept the node up.
     is_crash_reported: bool,
     /// Those of the last input, each with the number of events before it.
-    pub(super) reports: Vec<(usize, NodeReport)>,
+    pub(crate) reports: Vec<(usize, NodeReport)>,
 }
 
 impl Host {
@@ -179,11 +180,11 @@ impl Host {
         self.kernel.attached()
     }
 
-    pub(super) fn unfinished_lines(&self) -> Vec<String> {
+    pub(crate) fn unfinished_lines(&self) -> Vec<String> {
         self.kernel.unfinished_lines()
     }
 
-    pub(super) fn hanging_handlers(&self) -> Vec<String> {
+    pub(crate) fn hanging_handlers(&self) -> Vec<String> {
         self.kernel.hanging_handlers()
     }
 

@@ -1,20 +1,19 @@
 //! Programs as nodes of a drill: their configuration, their clients, and what is checked of them.
 
 mod abridged;
+pub(crate) mod agent;
 mod assertion;
 mod commands;
 pub(crate) mod config;
-mod dependencies;
-mod environment;
-pub(crate) mod exchange;
-mod faults;
+pub(crate) mod dependencies;
+pub(crate) mod environment;
+pub(crate) mod faults;
 mod health;
 pub(crate) mod host;
-mod keys;
+pub(crate) mod image;
+pub(crate) mod keys;
 mod last_words;
-mod linux;
-mod orchestrator;
-pub(crate) mod placeholders;
+pub(crate) mod orchestrator;
 pub(crate) mod program;
-pub(crate) mod system;
+pub(crate) mod proof;
 pub(crate) mod visit;

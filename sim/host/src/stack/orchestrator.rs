@@ -24,7 +24,7 @@ use firedrill::{Op, Reply};
 use firedrill_world::{Duration, HostIx, HostState, Instant, RequestId};
 
 use self::backoff::RestartBackoff;
-pub(super) use self::exits::{NO_CRASH, STAYS_UP};
+pub(crate) use self::exits::{NO_CRASH, STAYS_UP};
 use self::forbidden::Forbidden;
 use super::assertion::quoted;
 use super::commands::TIMEOUT;
@@ -34,7 +34,7 @@ use crate::fs::Volumes;
 
 type Sim = firedrill_world::Sim<Host>;
 
-pub(super) const DRIVER: InvariantRow =
+pub(crate) const DRIVER: InvariantRow =
     InvariantRow { name: "driver", demands: "the driver answers each operation as its workload says" };
 
 /// A node that takes longer to answer does not have the role.
@@ -49,7 +49,7 @@ struct Question {
     found: Vec<HostIx>,
 }
 
-pub(super) struct Orchestration {
+pub(crate) struct Orchestration {
     /// Empty if the file has only `[nodes]`.
     stack: Stack,
     names: Vec<String>,
@@ -106,7 +106,7 @@ fn instruct(sim: &mut Sim, host: HostIx, instruction: Instruction) -> bool {
 }
 
 impl Orchestration {
-    pub(super) fn new(scenario: &DrillSpec) -> Self {
+    pub(crate) fn new(scenario: &DrillSpec) -> Self {
         let stack = scenario.stack.clone().unwrap_or_default();
         let is_on_ready =
             |expect: &Expect| matches!(&expect.fact, Fact::Claim(claim) if claim.subject == "ready");

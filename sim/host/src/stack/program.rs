@@ -7,9 +7,9 @@ use std::sync::Arc;
 
 use serde::Deserialize;
 
-use super::placeholders::{self, Syntax};
 use crate::container::Container;
 use crate::loader::{Program, elf};
+use crate::placeholders::{self, Syntax};
 
 /// The words of a command line, whose placeholders are valid.
 #[derive(Deserialize)]

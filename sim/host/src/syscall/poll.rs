@@ -10,9 +10,9 @@ use crate::abi::{
     ANY, Addr, ERR, EpollEvent, Fd, HUP, IN, OUT, PRI, PollFd, Timespec, Timeval, only, require,
 };
 use crate::file::epoll::Epoll;
-use crate::inspect::connections::note_wait;
-use crate::inspect::recording::record;
 use crate::kernel::{Channel, Kernel, OnSignal, SysResult, Wait};
+use crate::observe::connections::note_wait;
+use crate::observe::recording::record;
 
 /// How a call says how long it waits. A null pointer and a negative number mean for ever.
 #[derive(Clone, Copy)]

@@ -9,9 +9,9 @@ use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use super::{compare, find};
 use crate::abi::{SigInfo, Tid};
-use crate::inspect::recording::record;
 use crate::kernel::process::Death;
 use crate::kernel::{Error, Kernel, SysResult};
+use crate::observe::recording::record;
 
 /// Names the file that the trace is appended to.
 const VARIABLE: &str = "FIREDRILL_STRACE";

@@ -176,7 +176,7 @@ impl Io {
         Instant::ZERO.after(mailbox.drill_began.map_or(Duration::ZERO, |began| mailbox.now.since(began)))
     }
 
-    pub(super) fn is_drill_over(&self) -> bool {
+    pub(crate) fn is_drill_over(&self) -> bool {
         self.mailbox().is_drill_over
     }
 

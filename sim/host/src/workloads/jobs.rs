@@ -15,9 +15,9 @@ use firedrill_world::{Duration, Instant};
 use self::audit::Audit;
 use super::http::Response;
 use super::io::{Framing, Io, Judgement, Notice, Outgoing};
-use crate::stack::exchange::{Around, Exchange, Speaks};
-use crate::stack::placeholders::{self, Syntax};
-use crate::stack::visit::{is_complaint, last_number, line};
+use crate::placeholders::{self, Syntax};
+use crate::workloads::answer::{is_complaint, last_number, line};
+use crate::workloads::exchange::{Around, Exchange, Speaks};
 
 const EVERY: Duration = Duration::from_millis(500);
 /// Far from any count, so that an id in an answer is not taken for one.

@@ -1,13 +1,12 @@
 //! The built-in clients of `[visit]` and `[jobs]`.
 //!
-//! Each is one `async` function that talks to the world through an [`Io`](io::Io), and knows nothing of the simulator. An [`Agent`] runs
+//! Each is one `async` function that talks to the world through an [`Io`](io::Io), and knows nothing of the simulator. `stack::agent` runs
 //! that function on the client's host, and turns its requests into packets.
 //!
 //! Invariant: a request is addressed by the name of a service, so it can reach only a simulated host.
 
-mod agent;
-mod capture;
-mod connection;
+pub(crate) mod answer;
+pub(crate) mod exchange;
 pub(crate) mod http;
 pub(crate) mod io;
 mod jobs;
@@ -20,7 +19,6 @@ use std::collections::BTreeMap;
 use firedrill::file::Problems;
 use firedrill::scenario::stack::{BuiltIn, Load, Stack};
 
-pub(crate) use self::agent::Agent;
 use self::io::Io;
 use self::jobs::Jobs;
 use self::visit::RecordedVisit;
@@ -55,7 +53,7 @@ impl Workload {
         }
     }
 
-    async fn run(self, io: Io) {
+    pub(crate) async fn run(self, io: Io) {
         let result = match self {
             Self::Visit(visit) => visit.run(&io).await,
             Self::Jobs(jobs) => jobs.run(&io).await,

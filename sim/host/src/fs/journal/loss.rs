@@ -12,7 +12,7 @@ use serde::Deserialize;
 use super::sectors::{Choices, Damage, Guarantees, roll_back};
 use super::{Change, Journal, Moment, NameChange, Unsynced};
 use crate::fs::{FileSystem, Ino, Pin};
-use crate::inspect::recording::{Stamp, stamp};
+use crate::observe::recording::{Stamp, stamp};
 
 /// What a program may rely on after a power loss.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]

@@ -6,8 +6,8 @@ use firedrill_world::{Effects, Instant};
 use super::supervisor::Life;
 use super::{Host, Seen};
 use crate::kernel::End;
+use crate::stack::agent::Agent;
 use crate::stack::commands::Command;
-use crate::workloads::Agent;
 use crate::workloads::io::{Io, Stage};
 
 impl Host {

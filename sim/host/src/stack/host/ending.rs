@@ -11,10 +11,10 @@ use firedrill_world::{Duration, Effects, Instant};
 use super::supervisor::Life;
 use super::{Host, Seen};
 use crate::kernel::{Crash, End};
-use crate::sim::proof::Proof;
 use crate::stack::commands::Commands;
 use crate::stack::config::Place;
 use crate::stack::config::Restart;
+use crate::stack::proof::Proof;
 
 /// How long a machine goes on sending what its programs wrote before they ended. For one that has finished its work that is
 /// Linux's time; any other is about to be restarted.

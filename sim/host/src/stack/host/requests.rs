@@ -5,13 +5,13 @@ use firedrill::orchestrator::{Ending, NodeReport, Task};
 use firedrill_world::{Effects, Now, RequestId};
 
 use super::{Ask, CLIENTS, Host, NO_PORT, PROBE_EVERY, PROBE_READY_EVERY};
-use crate::inspect::recording::capture;
 use crate::net::packet::{Body, Packet};
 use crate::net::tap::REPEATER;
+use crate::observe::recording::capture;
+use crate::placeholders::{self, Syntax};
 use crate::stack::config::Probe;
-use crate::stack::exchange::Exchange;
-use crate::stack::placeholders::{self, Syntax};
 use crate::stack::visit::{Purpose, Told, Visit};
+use crate::workloads::exchange::Exchange;
 
 impl Host {
     /// A client comes, if there is somebody to come to.

@@ -33,7 +33,7 @@ const SETUP_TIMEOUT: Duration = Duration::from_secs(86_400);
 
 /// What the orchestrator tells a node.
 #[derive(Debug)]
-pub(in crate::stack) enum Instruction {
+pub(crate) enum Instruction {
     /// Runs `setup` if the disk is new.
     Prepare,
     /// Then starts the program: of a driver, a process for each client.
@@ -147,7 +147,7 @@ impl Host {
         (matches!(life, Life::RestartsAt(_)) && !self.config.restart_backoff).then_some(crash_loop)
     }
 
-    pub(in crate::stack) fn instruct(&mut self, instruction: Instruction) {
+    pub(crate) fn instruct(&mut self, instruction: Instruction) {
         self.supervisor.instructions.push(instruction);
     }
 
@@ -173,7 +173,7 @@ impl Host {
     }
 
     /// The fact `ready`, which changes only with the result of a probe.
-    pub(in crate::stack) fn was_last_ready(&self) -> bool {
+    pub(crate) fn was_last_ready(&self) -> bool {
         self.is_ready() || self.supervisor.was_ready && self.is_running()
     }
 

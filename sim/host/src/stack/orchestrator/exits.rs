@@ -10,16 +10,16 @@ use firedrill::verdict::{Process, Status};
 use firedrill_world::{HostIx, Instant};
 
 use super::{Orchestration, Sim};
-use crate::Seen;
 use crate::stack::commands::{ADD_TO_PATH, NOT_FOUND};
 use crate::stack::dependencies::dependencies;
+use crate::stack::host::Seen;
 use crate::stack::last_words::is_routine;
 
-pub(in crate::stack) const STAYS_UP: InvariantRow = InvariantRow {
+pub(crate) const STAYS_UP: InvariantRow = InvariantRow {
     name: "stays_up",
     demands: "a program ends only when it is asked to, or with success where it `ends`",
 };
-pub(in crate::stack) const NO_CRASH: InvariantRow =
+pub(crate) const NO_CRASH: InvariantRow =
     InvariantRow { name: "no_crash", demands: "no process brings a fatal signal on itself" };
 
 impl Orchestration {

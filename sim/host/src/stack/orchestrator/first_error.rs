@@ -11,7 +11,7 @@ use firedrill::scenario::stack::Section;
 use firedrill_world::{Duration, HostIx, Instant};
 
 use super::Orchestration;
-use crate::Seen;
+use crate::stack::host::Seen;
 use crate::stack::last_words::{LastWords, is_routine};
 
 const ALARMS: [&str; 5] = ["error", "exception", "fail", "fatal", "panic"];

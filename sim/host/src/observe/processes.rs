@@ -2,7 +2,7 @@
 
 use firedrill::inspect::{Process, Thread};
 use firedrill::record::{Event, EventKind, NoteKind};
-use firedrill_world::{HostIx, Instant, Sim, micros};
+use firedrill_world::{HostIx, Instant, micros};
 
 use super::core::Core;
 use super::recording::{Recording, record};
@@ -11,7 +11,6 @@ use crate::abi::{Pid, Tid};
 use crate::kernel::process::{Death, State};
 use crate::kernel::{Channel, End, Kernel};
 use crate::net::{Address, SocketId};
-use crate::stack::host::Host;
 
 /// The signals after which Linux writes a core.
 const DUMPING: [(i32, &str); 8] = [
@@ -29,7 +28,7 @@ const OBJECTS_MAX: usize = 3;
 const STUCK_US: u64 = 5_000_000;
 const COMMAND_CHARS_MAX: usize = 200;
 
-pub(super) fn command_line(kernel: &mut Kernel, pid: Pid) -> String {
+pub(crate) fn command_line(kernel: &mut Kernel, pid: Pid) -> String {
     let args = kernel.read_generated(&format!("/proc/{pid}/cmdline")).unwrap_or_default();
     let args = String::from_utf8_lossy(&args).replace('\0', " ");
     let line = args.split_whitespace().collect::<Vec<_>>().join(" ");
@@ -42,7 +41,7 @@ pub(super) fn command_line(kernel: &mut Kernel, pid: Pid) -> String {
 }
 
 /// The processes of a node that have not ended, the main one first.
-pub(super) fn living(kernel: &Kernel) -> Vec<Pid> {
+pub(crate) fn living(kernel: &Kernel) -> Vec<Pid> {
     let mut pids: Vec<Pid> =
         kernel.processes.iter().filter(|(_, process)| !process.is_zombie()).map(|(pid, _)| *pid).collect();
     pids.sort_by_key(|pid| *pid != kernel.main_process());
@@ -74,22 +73,22 @@ fn thread(
     Thread { tid, name, state, waited_us, is_stuck, stack: stacks::of(kernel, binaries, tid) }
 }
 
-pub(super) fn running(sim: &mut Sim<Host>, nodes: &[HostIx]) -> Vec<Process> {
+/// The living processes of a machine, whose clock shows `now`.
+pub(crate) fn running(kernel: &mut Kernel, now: Instant) -> Vec<Process> {
     let mut binaries = record(|recording| std::mem::take(&mut recording.binaries)).unwrap_or_default();
+
     let mut all = Vec::new();
-    for host in nodes {
-        let now = sim.clock(*host).unwrap_or_default().instant;
-        let Some(kernel) = &mut sim.machine_mut(*host).map(Host::kernel) else { continue };
-        for pid in living(kernel) {
-            let tids = kernel.processes[&pid].threads.clone();
-            let told = |tid| {
-                let (state, waited_us) = wait(kernel, tid, now);
-                thread(kernel, &mut binaries, tid, state, waited_us)
-            };
-            let threads = tids.into_iter().map(told).collect();
-            all.push(process(kernel, pid, threads));
-        }
+    for pid in living(kernel) {
+        let tids = kernel.processes[&pid].threads.clone();
+        let told = |tid| {
+            let (state, waited_us) = wait(kernel, tid, now);
+            thread(kernel, &mut binaries, tid, state, waited_us)
+        };
+        let threads = tids.into_iter().map(told).collect();
+        all.push(process(kernel, pid, threads));
     }
+
+    record(|recording| recording.binaries = binaries);
     all
 }
 
@@ -168,7 +167,7 @@ pub(crate) fn note_interruption(kernel: &Kernel, pid: Pid) {
     });
 }
 
-pub(super) fn interrupted(recording: &Recording) -> Vec<Event> {
+pub(crate) fn interrupted(recording: &Recording) -> Vec<Event> {
     let told = |(at, node, what): &(_, String, String)| Event {
         at_us: recording.micros(*at),
         node: Some(node.clone()),
@@ -210,7 +209,7 @@ pub(crate) fn examine_the_dying(kernel: &mut Kernel, death: &Death) {
     }
 }
 
-pub(super) fn crashes(recording: &Recording) -> Vec<Process> {
+pub(crate) fn crashes(recording: &Recording) -> Vec<Process> {
     let timed =
         |(at, crash): &(_, Process)| Process { crashed_us: Some(recording.micros(*at)), ..crash.clone() };
     recording.crashes.iter().map(timed).collect()

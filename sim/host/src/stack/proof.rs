@@ -22,22 +22,22 @@ thread_local! {
 }
 
 /// Forgets the run before.
-pub(super) fn reset() {
+pub(crate) fn reset() {
     BEGUN.take();
 }
 
-pub(super) fn has_begun(host: &str) -> bool {
+pub(crate) fn has_begun(host: &str) -> bool {
     BEGUN.with_borrow(|begun| begun.contains_key(host))
 }
 
 /// What the function of a host returned last, as JSON.
-pub(super) fn returned(host: &str) -> Option<String> {
+pub(crate) fn returned(host: &str) -> Option<String> {
     BEGUN.with_borrow(|begun| begun.get(host).cloned().flatten())
 }
 
 /// Runs the function of the host that this process is, and ends the process. The function gives its value, or `None` if it failed.
 #[expect(clippy::print_stdout, reason = "this is a simulated program")]
-pub(super) fn be_the_host(function: impl FnOnce() -> Option<String>) -> ! {
+pub(crate) fn be_the_host(function: impl FnOnce() -> Option<String>) -> ! {
     // tokio and `thread::spawn` would swallow the panic of a task.
     std::panic::set_hook(Box::new(|panic| {
         let backtrace = Backtrace::capture();

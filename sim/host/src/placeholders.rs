@@ -34,7 +34,7 @@ pub(crate) fn expand(text: &str, syntax: Syntax, mut value_of: impl FnMut(&str) 
 }
 
 /// Rejects a word in braces that looks like a placeholder and is none. It would reach the program unchanged.
-pub(super) fn check(text: &str, syntax: Syntax, known: &[&str]) -> Result<(), String> {
+pub(crate) fn check(text: &str, syntax: Syntax, known: &[&str]) -> Result<(), String> {
     let mut unknown = None;
     expand(text, syntax, |word| {
         let name = word.split(':').next().unwrap_or(word);
@@ -53,7 +53,7 @@ pub(super) fn check(text: &str, syntax: Syntax, known: &[&str]) -> Result<(), St
 }
 
 /// A clause for the message of a failed command that lists what was replaced in it. Empty if nothing was.
-pub(super) fn substitutions(command: &str, value_of: impl Fn(&str) -> Option<String>) -> String {
+pub(crate) fn substitutions(command: &str, value_of: impl Fn(&str) -> Option<String>) -> String {
     let mut replaced: Vec<(String, String)> = Vec::new();
     expand(command, Syntax::Shell, |word| {
         let value = value_of(word)?;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use serde::Deserialize;
 
-use super::placeholders::{self, Syntax};
+use crate::placeholders::{self, Syntax};
 
 /// What stands before and behind a value.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]

@@ -14,12 +14,12 @@ use firedrill::stop::SharedFlag;
 use firedrill::system::{CallWatch, Linux};
 use firedrill_world::{FaultId, HostIx};
 
-use super::config::Config;
-use super::host::Instruction;
-use super::host::{Host, Seen};
-use super::orchestrator::Orchestration;
 use crate::inspect::Inspection;
 use crate::platform::alone::{SharedPage, in_a_copy};
+use crate::stack::config::Config;
+use crate::stack::host::Instruction;
+use crate::stack::host::{Host, Seen};
+use crate::stack::orchestrator::Orchestration;
 
 pub(super) struct SimulatedKernel;
 
@@ -39,7 +39,7 @@ impl Linux<Host, Config> for SimulatedKernel {
     }
 
     fn has_image(&self, hash: &str) -> bool {
-        crate::container::images::is_cached(hash)
+        crate::stack::image::cache::is_cached(hash)
     }
 
     fn orchestrator(&self, scenario: &DrillSpec) -> Box<dyn Orchestrator<Host>> {

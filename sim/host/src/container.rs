@@ -2,10 +2,6 @@
 //!
 //! Absent: namespaces and control groups. Each container is a machine of its own.
 
-mod account;
-pub(crate) mod images;
-pub(crate) mod keys;
-
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
-use super::http::{Request, Response};
-use super::io::Captured;
 use crate::net::packet::{Body, Packet, Segment};
+use crate::workloads::http::{Request, Response};
+use crate::workloads::io::Captured;
 
 /// A direction of a connection that carries more than this is cut.
 const STREAM_BYTES_MAX: usize = 64 << 20;

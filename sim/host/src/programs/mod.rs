@@ -1,5 +1,7 @@
 //! Ordinary programs as a system that scenario files can drill.
 
+mod linux;
+
 use std::any::Any;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -11,17 +13,17 @@ use firedrill::scenario::stack::{ASSERTION, CHECK, COMMAND, SETUP};
 use firedrill::system::Linux;
 use firedrill::{About, Answer, Apart, Belief, Boot, Clients, Invariants, Note, Role, Sort, System, Words};
 
-use super::config::{Config, Place, Restart, folder};
-use super::dependencies::{all_are_ready, all_have_ended};
-use super::environment::environment;
-use super::host::{Ask, Host, Seen, SharedDisk};
-use super::orchestrator::{DRIVER, NO_CRASH, STAYS_UP};
-use super::visit::Told;
-use crate::fs::Disk;
+use crate::fs::{Disk, folder};
 use crate::kernel::{End, Launch};
 use crate::net::packet::Hosts;
 use crate::platform::alone::{Alone, apart};
-use crate::sim::proof::HOST_VAR;
+use crate::stack::config::{Config, Place, Restart};
+use crate::stack::dependencies::{all_are_ready, all_have_ended};
+use crate::stack::environment::environment;
+use crate::stack::host::{Ask, Host, Seen, SharedDisk};
+use crate::stack::orchestrator::{DRIVER, NO_CRASH, STAYS_UP};
+use crate::stack::proof::HOST_VAR;
+use crate::stack::visit::Told;
 use crate::workloads::Workload;
 
 /// Runs a program on every node: `[config]` says which.
@@ -62,7 +64,7 @@ impl System for Programs {
     }
 
     fn words(words: &mut Words<Self>) {
-        super::faults::VERBS.iter().for_each(|verb| words.fault(verb));
+        crate::stack::faults::VERBS.iter().for_each(|verb| words.fault(verb));
         words.line("log", "A program printed a line that contains this text. Begin with `kernel:` to match a note of the kernel.", |seen| {
             if let Seen::Line(line) = seen { Some(About::Line(line.clone())) } else { None }
         });
@@ -110,7 +112,7 @@ impl System for Programs {
     }
 
     fn config_keys() -> &'static [(&'static str, &'static str)] {
-        super::keys::KEYS
+        crate::stack::keys::KEYS
     }
 
     fn role(config: &Config) -> Role {
@@ -184,7 +186,7 @@ impl System for Programs {
     }
 
     fn linux() -> Option<&'static dyn Linux<Host, Config>> {
-        Some(&super::linux::SimulatedKernel)
+        Some(&linux::SimulatedKernel)
     }
 
     fn apart() -> Option<Apart> {

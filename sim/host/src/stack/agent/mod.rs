@@ -1,5 +1,8 @@
 //! Runs a built-in client on its host: polls its function, and carries out its operations.
 
+mod capture;
+mod connection;
+
 use std::net::{IpAddr, SocketAddr};
 use std::ops::RangeInclusive;
 use std::pin::Pin;
@@ -8,13 +11,13 @@ use std::task::{Context, Waker};
 use firedrill::orchestrator::{Ending, Traffic};
 use firedrill_world::{Duration, Instant};
 
-use super::Workload;
-use super::capture::Capture;
-use super::connection::Connection;
-use super::io::{Completion, Io, Operation, Outgoing, Stage};
-use crate::inspect::recording::capture;
+use self::capture::Capture;
+use self::connection::Connection;
 use crate::kernel::Kernel;
 use crate::net::packet::{Body, Packet};
+use crate::observe::recording::capture;
+use crate::workloads::Workload;
+use crate::workloads::io::{Completion, Io, Operation, Outgoing, Stage};
 
 /// Above the ephemeral ports, which the commands of the same host use.
 const PORTS: RangeInclusive<u16> = 61_000..=65_535;

@@ -34,13 +34,13 @@ pub(crate) struct Recording {
     /// Whether nodes boot without their programs.
     pub(crate) holds_programs: bool,
     pub(crate) hosts: Option<Hosts>,
-    pub(super) times_us: Vec<u64>,
+    pub(crate) times_us: Vec<u64>,
     stamps: Cell<u64>,
     /// These two since the last tick.
     pub(crate) calls: Vec<(usize, String)>,
-    pub(super) packets: Vec<Packet>,
+    pub(crate) packets: Vec<Packet>,
     pub(super) mentions: Mentions,
-    pub(super) endpoints: Endpoints,
+    pub(crate) endpoints: Endpoints,
     repair: Option<Repair>,
     /// Each with its host, and the moment if that is a failed sync.
     pub(crate) losses: Vec<(usize, Lost, Option<Stamp>)>,
@@ -59,7 +59,7 @@ pub(crate) struct Recording {
     /// What programs were waiting for when they were killed, with their nodes.
     pub(super) interrupted: Vec<(Stamp, String, String)>,
     /// Of the last process that crashed or failed.
-    pub(super) core: Option<Core>,
+    pub(crate) core: Option<Core>,
     pub(crate) probes: BTreeSet<String>,
     pub(super) binaries: Binaries,
 }
@@ -86,7 +86,7 @@ pub(crate) enum Synced {
 }
 
 impl Recording {
-    pub(super) fn new(exports: bool, dumps: Option<HostIx>, look: &Look) -> Self {
+    pub(crate) fn new(exports: bool, dumps: Option<HostIx>, look: &Look) -> Self {
         Self {
             exports,
             dumps,
@@ -108,12 +108,12 @@ impl Recording {
         Stamp(self.times_us.len(), self.stamps.replace(self.stamps.get() + 1))
     }
 
-    pub(super) fn micros(&self, Stamp(place, _): Stamp) -> u64 {
+    pub(crate) fn micros(&self, Stamp(place, _): Stamp) -> u64 {
         self.times_us.get(place).or(self.times_us.last()).copied().unwrap_or_default()
     }
 
     /// When a host next went down, from a moment on.
-    pub(super) fn next_end(&self, host: usize, from: Stamp) -> Option<Stamp> {
+    pub(crate) fn next_end(&self, host: usize, from: Stamp) -> Option<Stamp> {
         self.ends.iter().find(|(own, end)| *own == host && *end >= from).map(|(_, end)| *end)
     }
 }
@@ -138,10 +138,10 @@ pub(crate) fn capture(packet: &Packet) {
 }
 
 /// Records for as long as it lives.
-pub(super) struct Recorder(());
+pub(crate) struct Recorder(());
 
 impl Recorder {
-    pub(super) fn start(recording: Recording) -> Self {
+    pub(crate) fn start(recording: Recording) -> Self {
         RECORDING.set(recording);
         IS_ON.set(true);
         Self(())

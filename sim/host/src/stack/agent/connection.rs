@@ -4,11 +4,11 @@ use std::net::SocketAddr;
 
 use firedrill_world::Instant;
 
-use super::http::Response;
-use super::io::{Framing, NoAnswer, Outgoing};
 use crate::kernel::earliest;
 use crate::net::packet::{Body, Packet, Segment};
 use crate::net::tcp::{Stream, Tuning};
+use crate::workloads::http::Response;
+use crate::workloads::io::{Framing, NoAnswer, Outgoing};
 
 pub(super) struct Connection {
     pub(super) local: SocketAddr,
@@ -100,7 +100,7 @@ impl Connection {
             Framing::Http { is_head } => {
                 Response::parse(&self.answer, is_head, has_ended && !has_failed).is_some()
             }
-            Framing::Line => crate::stack::visit::line(&self.answer).is_some(),
+            Framing::Line => crate::workloads::answer::line(&self.answer).is_some(),
         };
 
         if is_complete {

@@ -63,7 +63,7 @@ fn excerpt(data: &[u8], id: &[u8]) -> Option<String> {
     Some(format!("{}{text}{}", cut(from > 0), cut(until < data.len())))
 }
 
-pub(super) fn told(recording: &Recording) -> Vec<Entry> {
+pub(crate) fn told(recording: &Recording) -> Vec<Entry> {
     let Some(hosts) = &recording.hosts else { return Vec::new() };
     let mut times = BTreeMap::new();
     let told = |(at, from, to, text): &(Stamp, SocketAddr, SocketAddr, String)| {

@@ -10,7 +10,8 @@ use firedrill_image::Image;
 use serde::Deserialize;
 
 use super::account::Account;
-use super::{Container, Root, SharedMount, Volume, images};
+use super::cache;
+use crate::container::{Container, Root, SharedMount, Volume};
 use crate::fs::FileSystem;
 use crate::kernel::capabilities::{ALL, Capability};
 use crate::kernel::credentials::Credentials;
@@ -100,7 +101,7 @@ impl TryFrom<String> for Source {
 
     fn try_from(source: String) -> Result<Self, String> {
         crate::platform::check()?;
-        images::open(&source).map(|image| Self(source, image))
+        cache::open(&source).map(|image| Self(source, image))
     }
 }
 
