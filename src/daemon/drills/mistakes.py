@@ -70,8 +70,11 @@ def start_stranger(deployment: Deployment) -> None:
     mistakes: dict[str, object] = {"store.url": deployment.url("spare", "staging")}
     if random.random() < 0.5:
         mistakes["netting.nodes"] = [node]
-    if random.random() < 0.6:
+    deafness = random.choice(["none", "name", "port", "port"])
+    if deafness == "name":
         mistakes["cluster.cluster_name"] = "mistyped"
+    elif deafness == "port":
+        mistakes["cluster.seed_peers"] = [f"{host}:7964" for host in deployment.nodes if host != "spare"]
 
     nodes.prepare(deployment, "spare")
     nodes.start(deployment, "spare", mistakes)
