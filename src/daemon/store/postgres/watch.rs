@@ -18,7 +18,7 @@ use super::connect::{DATABASE, PATIENCE, last_text};
 /// Most work ends sooner, and so needs no second connection.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// Not the name of a node, or `--seal` and `--repair` would refuse to run beside it.
-const APPLICATION_NAME: &str = "firedrill watch";
+const APPLICATION_NAME: &str = "firedrilld watch";
 
 /// The server process of a session.
 #[derive(Debug, Clone)]
