@@ -243,6 +243,7 @@ step = [
 fn a_node_is_blamed_neither_for_a_full_table_of_counters_nor_for_a_disk_that_takes_writes() {
     let drills = drills("promises-false-alarms", SETTINGS);
 
-    drills.says("fuzz --profile promises --seeds 9605124343..9605124344", 0, "");
+    // The first drill has no fault, so it cannot pass on its own.
+    drills.says("fuzz --profile promises --seeds 9605124343..9605124345", 0, "");
     drills.says("fuzz --profile promises --seeds 9605074249..9605074250", 0, "");
 }
