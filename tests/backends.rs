@@ -56,9 +56,9 @@ impl Drills {
         let never = format!("[[expect]]\nnever = {{ event = {{ {gone} }} }}\n");
         let goal = format!("[[expect]]\nsometimes = {{ event = {{ {starts} }} }}\nin_fuzz = \"some\"\n");
         for (file, more, expects) in [
-            ("passes", "", format!("{goal}[fuzz]\nseeds = 3\n")),
+            ("passes", "", format!("{goal}[fuzz]\nseeds = 3\nmust_judge = \"nothing\"\n")),
             ("fails", "", format!("{never}in_fuzz = \"every\"\n")),
-            ("drops", "", never),
+            ("drops", "fuzz.must_judge = \"nothing\"\n", never),
             ("fixed", "fails = \"KNOWN\"\n", String::new()),
         ] {
             let more = more.replace("KNOWN", if name == "cluster" { "views_agree" } else { "no_panic" });

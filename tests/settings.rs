@@ -19,6 +19,9 @@ const NO_KEY: Answer = (2, "unknown key");
 const CLUSTER_ONLY: Answer = (2, "is for the cluster that comes with firedrill");
 const VALID: Answer = (0, "valid");
 
+/// The programs of these cases do no work.
+const LENIENT: &str = "fuzz.must_judge = 'nothing'";
+
 /// An expectation that every run misses.
 const MISSED: &str = "expect = [{ never = { event = { boots = 'a' } }, in_fuzz = 'every' }]";
 
@@ -35,11 +38,11 @@ const FLAGS: &[Case] = &[
     ("run --sabotage refutation", "", [(0, "refutation"), NO_FLAG, CLUSTER_ONLY]),
     ("fuzz --seeds 0..4 --shard 1/2 --jobs 1 --quiet --report @fuzz.html", "", [(0, "2 drills"); 3]),
     ("fuzz --seeds 0..4 --fail-fast --keep @kept", MISSED, [(1, "1 of 1"); 3]),
-    ("fuzz --seeds 0..2 --accept", "", [(0, "no failure to accept"); 3]),
+    ("fuzz --seeds 0..2 --accept", LENIENT, [(0, "no failure to accept"); 3]),
     ("fuzz --budget 0s", "", [(4, "no drill was played"); 3]),
     ("fuzz --seeds 18446744073709551614 --seed-from-commit", "", [(2, "--seed-from-commit"); 3]),
-    ("fuzz --seeds 0..2 --steer --until-quiet --corpus @corpus --format json", "", [(0, "\"steered\":true"); 3]),
-    ("fuzz --seeds 0..2 --faults kill", "", [(0, "faults kill"); 3]),
+    ("fuzz --seeds 0..2 --steer --until-quiet --corpus @corpus --format json", LENIENT, [(0, "\"steered\":true"); 3]),
+    ("fuzz --seeds 0..2 --faults kill", LENIENT, [(0, "faults kill"); 3]),
     ("fuzz --faults partiton", "", [(2, "did you mean `partition`?"); 3]),
     ("fuzz --faults kill,corrupt_file", "", [(2, "`corrupt_file`, which these drills cannot have"); 3]),
     ("fuzz --faults kill,-power", "", [(2, "leaves no fault"); 3]),
@@ -77,11 +80,13 @@ const KEYS: &[Case] = &[
     ("validate", "clients.count = 0", [NO_KEY, (2, "how clients use it"), VALID]),
     ("validate", "workload = [{ increment = 'n', every = '1s' }]", [VALID, NO_KEY, NO_KEY]),
     ("validate", "config_restarted.a = {}", [VALID, NO_KEY, NO_KEY]),
-    ("fuzz", "fuzz.seeds = 2", [(0, "2 drills"); 3]),
+    ("fuzz", "fuzz = { seeds = 2, must_judge = 'nothing' }", [(0, "2 drills"); 3]),
+    ("fuzz --seeds 0..2", "fuzz.must_judge = 'any'", [(0, "PASS"), (0, "PASS"), (4, "no cell was judged")]),
+    ("fuzz --seeds 0..2", "oracles.off.checked = 'why'", [(0, "PASS"); 3]),
     ("fuzz", "fuzz.finds = 'nothing'", [(2, "unknown invariant"); 3]),
     ("fuzz", "fuzz.known = ['nothing']", [(2, "unknown invariant"); 3]),
-    ("fuzz --seeds 0..2", "fuzz.aim = true", [(0, "`aim` in [fuzz] has no effect"), (0, "`aim` in [fuzz] has no effect"), (0, "PASS")]),
-    ("fuzz --seeds 0..2", "fuzz.faults = ['kill', 'corrupt_file']", [(0, "warning: [fuzz] names `corrupt_file`"); 3]),
+    ("fuzz --seeds 0..2", "fuzz = { aim = true, must_judge = 'nothing' }", [(0, "`aim` in [fuzz] has no effect"), (0, "`aim` in [fuzz] has no effect"), (0, "PASS")]),
+    ("fuzz --seeds 0..2", "fuzz = { faults = ['kill', 'corrupt_file'], must_judge = 'nothing' }", [(0, "warning: [fuzz] names `corrupt_file`"); 3]),
 ];
 
 /// Writes `case.toml`: two nodes, and these lines.
@@ -165,8 +170,9 @@ fn random_drills_have_the_chosen_faults_targets_and_intensity() {
         let spares_a = "expect = [{ from = '1ms', never.event.boots = 'a', in_fuzz = 'every' }]";
 
         for (faults, flag) in [("kill", ""), ("pause", " --faults kill")] {
-            let fuzz =
-                format!("fuzz = {{ seeds = 8, faults = ['{faults}'], targets = ['b'], intensity = 1 }}");
+            let fuzz = format!(
+                "fuzz = {{ seeds = 8, faults = ['{faults}'], targets = ['b'], intensity = 1, must_judge = 'nothing' }}"
+            );
             write_case(&drills, row, &format!("{spares_a}\n{fuzz}"));
 
             let report = drills.json(&format!("fuzz @case.toml --keep @kept{flag}"), 0, "");

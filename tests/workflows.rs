@@ -226,6 +226,7 @@ fn the_workflow_of_a_program_is_red_until_the_fix() {
     repository.write("server.sh", "mkdir lock || exit 1\nsync\nexec sleep 1000\n");
     repository.sh("firedrill init --program 'sh server.sh'");
     repository.replace("first-drill.toml", "kill = ", "pause = ");
+    repository.replace("first-drill.toml", "time_limit = ", "fuzz.must_judge = 'nothing'\ntime_limit = ");
     repository.finds_and_keeps("firedrill");
 
     repository.write("server.sh", "mkdir -p lock\nsync\nexec sleep 1000\n");

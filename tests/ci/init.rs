@@ -60,7 +60,14 @@ fn no_drill_that_init_writes_has_a_warning() {
             let file = file.to_string_lossy();
             for command in [&["run", &file][..], &["fuzz", &file, "--seeds", "0..3"]] {
                 let annotations = out(&run(&[command, &["--format", "github"]].concat()));
-                assert!(annotations.starts_with("::notice"), "{command:?}: {annotations}");
+                // Until its `write` and `read` are filled in, a campaign of programs has nothing to judge by.
+                let is_blind = drills == "." && command[0] == "fuzz";
+                let first = if is_blind {
+                    "::error title=every shard%3A nothing_ran::no cell was judged"
+                } else {
+                    "::notice"
+                };
+                assert!(annotations.starts_with(first), "{command:?}: {annotations}");
             }
         }
     }

@@ -46,7 +46,7 @@ fn the_first_new_error_tells_two_failures_of_one_check_apart() {
 #[tier::ci]
 #[test]
 fn accepted_failures_pass_until_a_new_one_comes_and_are_named_when_they_are_gone() {
-    let stack = two_bugs("");
+    let stack = two_bugs("").judging_nothing();
     let before = stack.read("stack.toml");
     let fuzz = |flags: &str| stack.call(&format!("fuzz stack.toml --seeds 0..6 --shrink-for 0s{flags}"));
 
@@ -110,9 +110,13 @@ fn init_writes_a_web_service_that_runs() {
     assert_eq!(code, 0, "{out}{err}");
 
     let text = stack.read("stack.toml");
-    for part in
-        ["use = \"postgresql\"", "env.DATABASE_URL", "ready.port = 3000", "[visit]", "require_judged = true"]
-    {
+    for part in [
+        "use = \"postgresql\"",
+        "env.DATABASE_URL",
+        "ready.port = 3000",
+        "[visit]",
+        "must_judge = \"played\"",
+    ] {
         assert!(text.contains(part), "{part} is not in {text}");
     }
     assert!(stack.read("visit.sh").contains("url=http://web:3000"));

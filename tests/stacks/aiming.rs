@@ -81,7 +81,7 @@ fn a_wrong_breakpoint_or_tuning_is_refused() {
 #[test]
 fn aimed_faults_find_a_window_in_which_no_time_passes() {
     let fuzz = |how, aim: bool| {
-        let stack = replaces(how, &format!("fuzz = {{ faults = ['crash'], aim = {aim} }}"));
+        let stack = replaces(how, &format!("fuzz = {{ faults = ['crash'], aim = {aim} }}")).judging_nothing();
         let code = stack.call("fuzz stack.toml --seeds 0..30 --fail-fast").0;
         (code, stack)
     };
@@ -161,7 +161,7 @@ fn a_call_from_another_place_is_news() {
         let program = format!("touch log; while sleep 1; do {again}; done");
         let stack = Stack::new(&format!(
             "service.db.program = \"sh -c '{program}'\"\nfuzz = {{ faults = ['pause'], intensity = 1, aim = false }}"
-        ));
+        )).judging_nothing();
         stack.json("fuzz stack.toml --seeds 0..3 --corpus corpus", 0)["corpora"][0]["reached"]
             .as_u64()
             .unwrap()

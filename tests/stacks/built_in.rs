@@ -100,7 +100,7 @@ fn jobs_can_be_commands() {
 
     let step = "[[step]]\nat = '2s'\nrun = { on = 'jobs', command = 'sed -i 2d jobs.txt' }";
     let run = Stack::new(&format!("[service.db]\n{IDLE}\n{JOBS}{step}")).run(1);
-    assert_eq!(run["identity"], "check on jobs: no job is lost");
+    assert_eq!(run["identity"], "check on jobs: no job is lost [request: count, not done]");
     assert_has(&run["violation"]["fact"], "job 100002 (accepted at");
 }
 

@@ -44,7 +44,8 @@ step = [{{ at = '1s', run = {{ on = 'db', command = 'false' }} }}]"
 
 #[test]
 fn a_campaign_sets_up_once_for_each_job() {
-    let stack = Stack::new(&format!("service.db = {{ {IDLE}, setup = 'mkdir made-by-setup' }}"));
+    let stack =
+        Stack::new(&format!("service.db = {{ {IDLE}, setup = 'mkdir made-by-setup' }}")).judging_nothing();
     let mut fuzz = std::process::Command::new(env!("CARGO_BIN_EXE_firedrill"));
     fuzz.args(["fuzz", "stack.toml", "--seeds=0..30", "--jobs=1"]).env("FIREDRILL_STRACE", "calls.txt");
     assert!(fuzz.current_dir(&stack.0).output().unwrap().status.success());

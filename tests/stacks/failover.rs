@@ -71,7 +71,7 @@ fn random_drills_fail_a_dependency_over_only_on_request() {
     assert_eq!(cells(&report, "failed"), ["db failover"]);
     assert_has(&report["survival"], "add `read_only_mode`");
 
-    let stack = edited(stack, ", failover = true", "");
+    let stack = edited(stack, ", failover = true", "").judging_nothing();
     stack.json("fuzz stack.toml --seeds 0..20", 0);
     assert_eq!(stack.call("fuzz stack.toml --faults failover").0, 2);
 }

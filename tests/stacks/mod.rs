@@ -30,6 +30,7 @@ mod services;
 mod shorthand;
 mod situations;
 mod suspects;
+mod visits;
 mod volumes;
 mod witnesses;
 mod work;
@@ -65,6 +66,12 @@ impl Stack {
     pub(crate) fn with(self, name: &str, text: &str) -> Self {
         fs::write(self.0.join(name), text).unwrap();
         self
+    }
+
+    /// For a test of something else than the table, whose programs do no work.
+    pub(crate) fn judging_nothing(self) -> Self {
+        let text = format!("include = ['lenient.toml']\n{}", self.read("stack.toml"));
+        self.with("lenient.toml", "fuzz.must_judge = 'nothing'").with("stack.toml", &text)
     }
 
     pub(crate) fn read(&self, name: &str) -> String {

@@ -210,8 +210,8 @@ fn an_aged_system_is_crashed_in_its_first_compaction_and_the_drill_replays_witho
     let later = stack.json(&format!("run findings/{name}.toml"), 1);
     assert_eq!(lines(&later, "the drill is over")[0][..2], *"23");
 
-    fuzz(&journal("", ""), "--seeds 700..707", 0);
-    let young = fuzz(&journal("broken", "age = '70s'"), "--seeds 700..707", 0);
+    fuzz(&journal("", "").judging_nothing(), "--seeds 700..707", 0);
+    let young = fuzz(&journal("broken", "age = '70s'").judging_nothing(), "--seeds 700..707", 0);
     assert_eq!([&young["survival"]["age"]["ran_us"], &young["survival"]["age"]["points"]], [70_000_000, 0]);
 }
 
@@ -220,7 +220,7 @@ fn an_aged_system_is_crashed_in_its_first_compaction_and_the_drill_replays_witho
 fn every_round_lets_a_header_reach_the_disk_before_the_growth_of_its_file_unless_the_file_sets_a_fate() {
     let grows = |defect: &str| {
         let stack = edited(journal(defect, ""), "points.py journal", "points.py grows");
-        edited(stack, "faults = ['crash']", "faults = ['kill']")
+        edited(stack, "faults = ['crash']", "faults = ['kill']").judging_nothing()
     };
     for first in [1000, 1100, 1200] {
         let report = fuzz(&grows("broken"), &format!("--seeds {first}..{}", first + 17), 1);

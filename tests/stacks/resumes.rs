@@ -171,7 +171,7 @@ fn the_keys_of_resumes_are_services_with_ports() {
 #[tier::ci]
 #[test]
 fn a_server_that_ignores_the_repeated_get_even_without_faults_is_not_blamed() {
-    let stack = shop("store", "app picky", "browse", SOON);
+    let stack = shop("store", "app picky", "browse", SOON).judging_nothing();
     let report = stack.json("fuzz stack.toml --faults reset --seeds 0..3 --shrink-for 0s", 0);
     assert_eq!(report["totals"]["seeds"], 3);
 

@@ -62,7 +62,8 @@ check = [{{ name = 'sound', on = 'app', after_recovery = 'test $(wc -l <starts) 
 #[tier::ci]
 #[test]
 fn one_round_tries_every_cell_once_and_shards_merge_to_the_same_table() {
-    let stack = Stack::new(&format!("[service.db]\n{IDLE}\ndependency = true\n[service.app]\n{IDLE}"));
+    let stack = Stack::new(&format!("[service.db]\n{IDLE}\ndependency = true\n[service.app]\n{IDLE}"))
+        .judging_nothing();
     let fuzz = "fuzz stack.toml --seeds 4711..4728";
     let table = &stack.json(fuzz, 0)["survival"];
     assert_eq!(table["round"], 17);
@@ -145,7 +146,8 @@ fn a_connection_breaks_again_while_it_reconnects() {
 fn a_dependency_stays_away_for_a_minute_unless_the_file_limits_the_drill() {
     let stack = Stack::new(&format!(
         "[service.db]\n{IDLE}\ndependency = true\n[service.app]\nprogram = 'sleep 60'\nfaults = []"
-    ));
+    ))
+    .judging_nothing();
     campaign(&stack, "stop", 5, 0);
     // The program ends after a minute without any fault too, so no cell is blamed.
     let report = campaign(&without_time_limit(stack), "stop", 5, 1);

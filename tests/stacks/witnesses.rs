@@ -115,7 +115,7 @@ fn a_cell_is_judged_only_if_a_check_notices_the_loss_of_its_data() {
 
     let empty = Shop { check: Check::Empty, ..behind_app };
     let (code, unjudged) = power_losses(empty.stack(), "app");
-    assert_eq!((code, cells(&unjudged, "not_judged")), (0, vec!["app power loss".to_owned()]));
+    assert_eq!((code, cells(&unjudged, "not_judged")), (4, vec!["app power loss".to_owned()]));
     assert_eq!(unjudged["survival"]["mixed"]["survived"], 0);
 
     let cache = edited(empty.stack(), "[service.store]", "[service.store]\ndisposable = true");
@@ -252,7 +252,7 @@ fn a_shared_volume_loses_power_with_all_its_hosts_or_its_cell_is_not_judged() {
 #[tier::ci]
 #[test]
 fn the_files_of_a_corpus_displace_no_cell() {
-    let stack = Stack::new(&format!("service.db = {{ {IDLE} }}"));
+    let stack = Stack::new(&format!("service.db = {{ {IDLE} }}")).judging_nothing();
     let fuzz = "fuzz stack.toml --faults stop,pause,kill --corpus corpus --seeds 0..7";
     assert_eq!(stack.json(fuzz, 0)["survival"]["round"], 7);
 
@@ -359,7 +359,7 @@ fn with_a_sound_check_each_bug_fails_its_cell_and_without_one_that_cell_is_not_g
 
             let is_right = match (shop.bug, shop.check) {
                 (None, Check::Sound) => code == 0 && says("survived"),
-                (None, _) => code == 0 && says("not_judged") && !says("survived"),
+                (None, _) => matches!(code, 0 | 4) && says("not_judged") && !says("survived"),
                 (Some(_), check) if check == Check::Sound || planted.needs_no_check => says("failed"),
                 (Some(_), _) => !says("survived"),
             };

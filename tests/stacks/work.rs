@@ -25,7 +25,8 @@ fn a_campaign_whose_client_waits_until_the_faults_are_over_is_incomplete() {
     assert_eq!(cells(&report, "survived"), [""; 0]);
 
     let stack =
-        edited(stack, "service.db", "oracles.off.meets_work = 'it only looks afterwards'\nservice.db");
+        edited(stack, "service.db", "oracles.off.meets_work = 'it only looks afterwards'\nservice.db")
+            .judging_nothing();
     campaign(&stack, "kill", 4, 0);
 
     let stack = edited(stack, "oracles.off", "#")

@@ -73,10 +73,14 @@ fn parse(file: &File) -> Module {
     while let Some(line) = lines.next() {
         let declaration = line
             .split_once("use ")
-            .filter(|(before, _)| ["", "pub ", "pub(crate) ", "pub(super) "].contains(before));
+            .filter(|(before, _)| ["", "pub ", "pub(crate) ", "pub(super) "].contains(before))
+            // A line of a long string may begin with that word too.
+            .filter(|(_, tree)| tree.starts_with(|char: char| char.is_alphabetic() || char == '{'));
         let Some((visibility, start)) = declaration else {
             let words = line.split(|char: char| !char.is_alphanumeric() && !"_:".contains(char));
-            module.uses.extend(words.filter(|word| word.contains("::")).map(split));
+            module
+                .uses
+                .extend(words.filter(|word| word.contains("::") && !word.starts_with("clippy::")).map(split));
             continue;
         };
 

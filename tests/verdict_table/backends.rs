@@ -158,7 +158,9 @@ impl Project {
         } else {
             ""
         };
-        project.write("drill.toml", &format!("{limit}{nodes}{program}{file}"));
+        // These programs do no work, so no cell of theirs can be judged.
+        let lenient = if backend == Backend::Programs { "fuzz.must_judge = 'nothing'\n" } else { "" };
+        project.write("drill.toml", &format!("{limit}{nodes}{program}{lenient}{file}"));
         project
     }
 

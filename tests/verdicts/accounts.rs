@@ -14,7 +14,7 @@ const FORMATS: [&str; 5] = ["text", "json", "junit", "sarif", "github"];
 fn every_format_shows_what_random_drills_leave_out_and_which_system_they_test() {
     let expects: Vec<String> =
         (0..12).map(|number| format!("{{ never.event.log = 'mismatch{number}' }}")).collect();
-    let stack = service("", &format!("expect = [{}]", expects.join(", ")));
+    let stack = service("", &format!("expect = [{}]", expects.join(", "))).judging_nothing();
 
     for format in FORMATS {
         let (code, out, _) =
@@ -28,7 +28,7 @@ fn every_format_shows_what_random_drills_leave_out_and_which_system_they_test() 
 #[test]
 fn each_distinct_supervised_exit_gets_a_drill_that_shows_it() {
     let script = "echo >>starts; sync; case $(wc -l <starts) in 2) echo error: stale lock $$; exit 1;; 3) echo error: no index; exit 1;; esac";
-    let stack = service(script, "config.restart = 'on-failure'");
+    let stack = service(script, "config.restart = 'on-failure'").judging_nothing();
 
     let report = stack.json("fuzz stack.toml --seeds 0..4 --faults restart", 0);
 
@@ -59,7 +59,7 @@ fn a_drill_that_the_budget_cuts_off_is_named() {
 
 #[test]
 fn an_interrupted_shard_does_not_merge_to_a_pass() {
-    let mut stack = service("", "");
+    let mut stack = service("", "").judging_nothing();
     let passed = stack.json("fuzz stack.toml --seeds 0..2", 0);
 
     // The second is how 0.1.3 says it.
@@ -126,7 +126,9 @@ fn a_severe_fault_is_drawn_for_the_host_that_survives_it_and_for_no_other() {
         expect = [{{ never.event = {{ log = 'kernel: a bit flips', on = 'other' }}, in_fuzz = 'every' }}]"
     );
 
-    let report = service("echo x >data", &rest).json("fuzz stack.toml --seeds 0..8 --faults corrupt_file", 0);
+    let report = service("echo x >data", &rest)
+        .judging_nothing()
+        .json("fuzz stack.toml --seeds 0..8 --faults corrupt_file", 0);
 
     assert_eq!(report["coverage"]["effective"]["corrupt_file"], 8);
 }

@@ -219,7 +219,7 @@ impl Case {
         // The last check feels the faults of the disk, which must excuse nobody else.
         format!(
             "config = {{ restart = '{restart}', survives = ['corrupt_file'] }}
-fuzz = {{ faults = ['{verb}', 'pause'], known = ['assertion: sums', 'stays_up in another', 'no_crash in another'] }}
+fuzz = {{ must_judge = 'nothing', faults = ['{verb}', 'pause'], known = ['assertion: sums', 'stays_up in another', 'no_crash in another'] }}
 expect = [{{ never.event.log = 'mismatch', in_fuzz = 'every' }}]
 service.db = {{ setup = 'echo x >notes', program = \"sh -c '{program}'\" }}
 service.idle = {{ program = 'sleep 1000', faults = [] }}

@@ -120,7 +120,8 @@ fn a_crash_is_a_fatal_signal_that_a_process_brings_on_itself() {
 fn waived_crashes_and_supervised_exits_are_listed_by_cause() {
     let script = "echo >>starts; test $(wc -l <starts) -le 3 || exec sleep 1000
         sleep 1.5; sh -c 'kill -BUS $$' 2>/dev/null; sleep 0.1; echo error: job $$ is stuck; exit 7";
-    let stack = service(script, "config.restart = 'always'\noracles.off.no_crash = 'on purpose'");
+    let stack =
+        service(script, "config.restart = 'always'\noracles.off.no_crash = 'on purpose'").judging_nothing();
 
     let warnings = &stack.run(0)["warnings"];
     assert_has(&warnings[0], "no_crash: db runs sh, which is ended by signal 7");

@@ -61,6 +61,8 @@ pub use net::packet::{Hosts, Packet};
 #[doc(hidden)]
 pub use platform::restart_with_limited_stack;
 pub use programs::Programs;
+#[doc(hidden)]
+pub use programs::backend;
 pub use sim::Sim;
 pub use stack::config::Config;
 pub use stack::host::{Ask, Host, Seen, SharedDisk};
@@ -68,10 +70,3 @@ pub use stack::visit::Told;
 // For the test that generates the reference page.
 #[doc(hidden)]
 pub use syscall::{Support, Syscall, all as system_calls};
-
-/// The command's back end for programs. [`Sim`] uses the same generic code, so creating it here compiles that code only once.
-#[doc(hidden)]
-#[inline(never)]
-pub fn backend() -> Box<dyn firedrill::backend::Backend> {
-    Box::new(firedrill::systems::programs(Programs))
-}

@@ -80,6 +80,13 @@ pub(super) fn answer(query: &[u8], names: &[(&str, Ipv4Addr)], may_move: bool) -
     Some(response)
 }
 
+/// The name whose address a query asks for, if the drill does not have it.
+pub(super) fn unknown_name(query: &[u8], names: &[(&str, Ipv4Addr)]) -> Option<String> {
+    let question = Question::parse(query.get(HEADER_BYTES..)?)?;
+    let is_known = names.iter().any(|(name, _)| name.eq_ignore_ascii_case(&question.name));
+    (question.kind == TYPE_A && !is_known).then_some(question.name)
+}
+
 fn reverse_name(address: Ipv4Addr) -> String {
     format!("{}.in-addr.arpa", Ipv4Addr::from_bits(address.to_bits().swap_bytes()))
 }

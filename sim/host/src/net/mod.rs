@@ -108,6 +108,8 @@ pub(crate) struct Network {
     /// Whether the name server answers, and whether it has just failed to.
     pub(crate) resolves_names: bool,
     pub(crate) has_refused_query: bool,
+    /// The first names that programs have looked up in vain.
+    pub(crate) unresolved: BTreeSet<String>,
     pub(crate) now: Instant,
     /// Sockets that something has happened to, with the events of `poll` that it may concern.
     pub(crate) events: VecDeque<(SocketId, u32)>,
@@ -159,6 +161,7 @@ impl Network {
             hosts,
             resolves_names: true,
             has_refused_query: false,
+            unresolved: BTreeSet::new(),
             now,
             events: VecDeque::new(),
             outgoing: Vec::new(),

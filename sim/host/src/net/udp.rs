@@ -11,6 +11,9 @@ use super::packet::{Body, Marks, Packet, is_for_many};
 use super::{Address, Control, Network, Protocol, Received, Socket, SocketId, Target};
 use crate::abi::{ERR, HUP, IN, OUT, RDHUP, require, when};
 
+/// How many names that did not resolve are kept for a message.
+const UNRESOLVED_MAX: usize = 8;
+
 /// A datagram with its sender and its destination.
 type Arrived = (SocketAddr, (SocketAddr, Marks), Arc<[u8]>);
 
@@ -165,7 +168,12 @@ impl Network {
 
     fn answer_query(&mut self, packet: &Packet, query: &[u8], marks: Marks) {
         let reply = if self.resolves_names {
-            let answer = super::dns::answer(query, &self.hosts.dns_names(), self.hosts.may_move);
+            let names = self.hosts.dns_names();
+            if self.unresolved.len() < UNRESOLVED_MAX {
+                self.unresolved.extend(super::dns::unknown_name(query, &names));
+            }
+
+            let answer = super::dns::answer(query, &names, self.hosts.may_move);
             answer.map(|answer| Packet {
                 from: packet.to,
                 to: packet.from,

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex};
 
 use firedrill::orchestrator::{ASSERTS, RAN};
 use firedrill::scenario::stack::Stack;
-use firedrill::scenario::stack::{ASSERTION, CHECK, COMMAND, SETUP};
+use firedrill::scenario::stack::{ASSERTION, CHECK, COMMAND, FIRST_START, SETUP};
 use firedrill::system::Linux;
 use firedrill::{About, Answer, Apart, Belief, Boot, Clients, Invariants, Note, Role, Sort, System, Words};
 
@@ -84,7 +84,7 @@ impl System for Programs {
             Seen::Line(_) | Seen::End(..) | Seen::Unsupported(_) => None,
         });
         [ASSERTS, RAN].into_iter().for_each(|row| words.reported(row));
-        [SETUP, CHECK, ASSERTION, COMMAND, DRIVER, STAYS_UP, NO_CRASH]
+        [SETUP, FIRST_START, CHECK, ASSERTION, COMMAND, DRIVER, STAYS_UP, NO_CRASH]
             .into_iter()
             .for_each(|row| words.invariant(row));
         words.fact("ready", "Whether the program's `ready` probe succeeds.", Sort::Truth, |host| {
@@ -227,4 +227,10 @@ fn new_disk(config: &Config, place: &Place<'_>, hosts: &Hosts) -> SharedDisk {
     }
     disk.fs.detach_volumes();
     Arc::new(Mutex::new(disk))
+}
+
+/// The command's back end for programs. `Sim` uses the same generic code, so creating it here compiles that code only once.
+#[inline(never)]
+pub fn backend() -> Box<dyn firedrill::backend::Backend> {
+    Box::new(firedrill::systems::programs(Programs))
 }

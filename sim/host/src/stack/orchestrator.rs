@@ -60,6 +60,10 @@ pub(crate) struct Orchestration {
     timeout: Duration,
     /// How long a check that cannot tell is tried again.
     patience: Duration,
+    /// Whether a step runs a command, which may use the services as a client does.
+    runs_commands: bool,
+    /// Whether a step fires in the set-up.
+    interrupts_setup: bool,
     phase: Phase,
     /// Whether clients are kept from learning that faults are over.
     holds_clients: bool,
@@ -101,6 +105,10 @@ fn check_patience(scenario: &DrillSpec) -> Duration {
     scenario.slow_recovery_limit().or(scenario.settle_within).unwrap_or_default().max(TIMEOUT)
 }
 
+fn runs_commands(scenario: &DrillSpec) -> bool {
+    scenario.steps.iter().any(|step| step.action.is("run"))
+}
+
 fn instruct(sim: &mut Sim, host: HostIx, instruction: Instruction) -> bool {
     sim.change_machine(host, |node| node.instruct(instruction))
 }
@@ -118,6 +126,8 @@ impl Orchestration {
             keeps_probing: scenario.expects.iter().any(is_on_ready),
             timeout: check_timeout(scenario),
             patience: check_patience(scenario),
+            runs_commands: runs_commands(scenario),
+            interrupts_setup: scenario.steps_in_setup() > 0,
             phase: if stack.has_setup { Phase::Setup } else { Phase::Drill },
             holds_clients: false,
             setup: setup::Progress::new(&stack),
@@ -207,7 +217,8 @@ impl Orchestration {
     fn hear(&mut self, host: HostIx, report: NodeReport, sim: &mut Sim) {
         let name = &self.names[host.0];
         match report {
-            NodeReport::Booted if self.phase == Phase::Setup => {}
+            NodeReport::Booted if self.phase == Phase::Setup => self.start_after_fault(host, sim),
+            NodeReport::Started if self.phase == Phase::Setup => self.note_start(host, sim),
             NodeReport::Booted => {
                 // Its client would have to learn again, and has forgotten what was acknowledged.
                 if self.stack.built_in_on(host).is_some() {
@@ -435,6 +446,7 @@ impl Orchestrator<Host> for Orchestration {
     fn adopt(&mut self, scenario: &DrillSpec) {
         self.timeout = check_timeout(scenario);
         self.patience = check_patience(scenario);
+        self.runs_commands = runs_commands(scenario);
     }
 
     fn begin_faults(&mut self) {

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::io::Read;
 
 use httparse::Status;
+use serde_json::Value;
 
 const HEADERS_MAX: usize = 128;
 /// A body that expands to more than this is cut.
@@ -123,6 +124,16 @@ impl Response {
     }
 
     /// The body, if it is an object or an array of JSON, whatever the content type says.
+    /// Whether its JSON reports a failure, as GraphQL and JSON-RPC do with status 200.
+    pub(crate) fn reports_error(&self) -> bool {
+        let Some(json) = self.json() else { return false };
+
+        let has_message =
+            ["error", "errors"].iter().any(|key| has_string(&json[key], &|text| !text.is_empty()));
+        let denies_success = ["ok", "success"].iter().any(|key| json[key] == false);
+        has_message || denies_success
+    }
+
     pub(crate) fn json(&self) -> Option<serde_json::Value> {
         let body = self.body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&self.body).trim_ascii_start();
         if matches!(body.first(), Some(b'{' | b'[')) { serde_json::from_slice(body).ok() } else { None }
@@ -161,6 +172,16 @@ fn unchunked(bytes: &[u8]) -> Option<(Vec<u8>, usize)> {
         if length == 0 {
             return Some((body, position.min(bytes.len())));
         }
+    }
+}
+
+/// Whether any string in a value passes a test.
+pub(crate) fn has_string(value: &Value, test: &dyn Fn(&str) -> bool) -> bool {
+    match value {
+        Value::String(text) => test(text),
+        Value::Array(elements) => elements.iter().any(|element| has_string(element, test)),
+        Value::Object(fields) => fields.values().any(|field| has_string(field, test)),
+        Value::Null | Value::Bool(_) | Value::Number(_) => false,
     }
 }
 

@@ -7,7 +7,7 @@ use std::rc::Rc;
 use std::task::Poll;
 
 use firedrill::orchestrator::{Ending, InjectedFault};
-use firedrill::record::Learned;
+use firedrill::record::{FailedRequest, Learned};
 use firedrill::scenario::stack::BuiltInCheck;
 use firedrill_world::{Duration, Instant};
 
@@ -28,6 +28,8 @@ pub(crate) struct Outgoing {
     pub(crate) bytes: Vec<u8>,
     pub(crate) framing: Framing,
     pub(crate) timeout: Duration,
+    /// The name by which a breakpoint can wait for this request. Only those of the drill have one.
+    pub(crate) label: Option<String>,
 }
 
 /// Why a request has no answer.
@@ -38,6 +40,9 @@ pub(crate) enum NoAnswer {
     Broken,
     TimedOut,
 }
+
+/// The symptom of each [`NoAnswer`]. Which of them a broken service gives depends on timing.
+pub(crate) const NO_ANSWER: &str = "no answer";
 
 impl NoAnswer {
     pub(crate) const fn text(self) -> &'static str {
@@ -54,6 +59,7 @@ impl NoAnswer {
 pub(crate) struct Captured {
     pub(crate) port: u16,
     pub(crate) request: Request,
+    /// Its status is 0 if no answer came.
     pub(crate) response: Response,
 }
 
@@ -83,14 +89,42 @@ pub(crate) enum Completion {
     Drawn(u64),
 }
 
+/// Why a check fails.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Failure {
+    /// In words that follow the name of the host.
+    pub(crate) fact: String,
+    pub(crate) request: FailedRequest,
+}
+
+impl Failure {
+    pub(super) fn new(request: &str, symptom: &str, fact: String) -> Self {
+        let request =
+            FailedRequest { label: request.to_owned(), symptom: symptom.to_owned(), exchanges: Vec::new() };
+        Self { fact, request }
+    }
+
+    /// Adds it, unless one with its identity is there.
+    pub(super) fn add_to(self, failures: &mut Vec<Self>) {
+        let is_alike = |other: &Self| {
+            other.request.label == self.request.label && other.request.symptom == self.request.symptom
+        };
+        if !failures.iter().any(is_alike) {
+            failures.push(self);
+        }
+    }
+}
+
 /// What a check has found.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Judgement {
     Holds,
-    /// With words that follow the name of the host.
-    Fails(String),
-    /// A warning has said why.
+    /// One failure for each request and symptom, since `known` may name some of them.
+    Fails(Vec<Failure>),
+    /// A warning or an earlier failure has said why.
     Undecided,
+    /// None of its reads succeeded, for this reason.
+    Unread(String),
 }
 
 /// What a client tells the orchestrator.
@@ -114,6 +148,10 @@ pub(crate) struct CheckOrder {
     pub(crate) settles_within: Duration,
     /// How long new work may take to succeed. That is at least as long.
     pub(crate) recovers_within: Duration,
+    /// Whether no other client or command can have written during the drill.
+    pub(crate) is_alone: bool,
+    /// Whether the stack has a service that may lose its data.
+    pub(crate) has_disposable: bool,
 }
 
 /// How far a client has come.

@@ -14,7 +14,7 @@ use firedrill_world::{Duration, Instant};
 
 use self::audit::Audit;
 use super::http::Response;
-use super::io::{Framing, Io, Judgement, Notice, Outgoing};
+use super::io::{Framing, Io, Judgement, NO_ANSWER, NoAnswer, Notice, Outgoing};
 use crate::placeholders::{self, Syntax};
 use crate::workloads::answer::{is_complaint, last_number, line};
 use crate::workloads::exchange::{Around, Exchange, Speaks};
@@ -25,6 +25,9 @@ const FIRST_ID: u64 = 100_001;
 /// How long the job of the set-up may take.
 const FIRST_JOB_WITHIN: Duration = Duration::from_secs(120);
 const QUOTED_MAX: usize = 120;
+/// How identities and breakpoints name the two requests.
+const SUBMIT: &str = "submit";
+const COUNT: &str = "count";
 
 /// The value of `submit` or `count`.
 #[derive(Debug, Clone)]
@@ -58,6 +61,24 @@ enum Said {
     Text(String),
     /// 404, or nil.
     Nothing,
+}
+
+/// Why a request or a command has failed.
+struct Refusal {
+    /// The part that is the same in every drill, such as `status 503`.
+    symptom: String,
+    /// In words that follow the name of the key.
+    how: String,
+}
+
+impl Refusal {
+    fn new(symptom: &str, how: String) -> Self {
+        Self { symptom: symptom.to_owned(), how }
+    }
+
+    fn unanswered(why: NoAnswer) -> Self {
+        Self::new(NO_ANSWER, format!("gets {}", why.text()))
+    }
 }
 
 impl Action {
@@ -118,7 +139,9 @@ impl Jobs {
         let failures = Audit::new(self, io, ledger, order).run().await;
         loop {
             let failure = failures.get(&order.check).cloned();
-            io.notify(Notice::Judged(failure.map_or(Judgement::Holds, Judgement::Fails)));
+            io.notify(Notice::Judged(
+                failure.map_or(Judgement::Holds, |failure| Judgement::Fails(vec![failure])),
+            ));
             order = io.next_check().await;
         }
     }
@@ -128,18 +151,23 @@ impl Jobs {
         const ADVICE: &str =
             "`count` has to give 0 before a job is done, and 1 afterwards; `value` says where that number is";
 
-        let times_done = async || Ok::<_, String>(self.counts(io, &[FIRST_ID]).await?[&FIRST_ID]);
-        let before = times_done().await.map_err(|why| format!("cannot count jobs without faults: {why}"))?;
+        let times_done = async || match self.counts(io, &[FIRST_ID]).await {
+            Ok(counts) => Ok(counts[&FIRST_ID]),
+            Err(why) => Err(format!("cannot count jobs without faults: `count` {}", why.how)),
+        };
+        let before = times_done().await?;
         if before != 0 {
             return Err(format!(
                 "finds job {FIRST_ID} done {before} times before it was submitted; {ADVICE}"
             ));
         }
 
-        self.submit(io, ledger).await.map_err(|why| format!("cannot submit a job without faults: {why}"))?;
+        self.submit(io, ledger)
+            .await
+            .map_err(|why| format!("cannot submit a job without faults: `submit` {}", why.how))?;
         let since = io.now();
         while io.back_off(since, FIRST_JOB_WITHIN).await {
-            match times_done().await.map_err(|why| format!("cannot count jobs without faults: {why}"))? {
+            match times_done().await? {
                 0 => {}
                 1 => return Ok(()),
                 _ if self.keys.may_repeat => return Ok(()),
@@ -175,18 +203,18 @@ impl Jobs {
         }
     }
 
-    async fn submit(&self, io: &Io, ledger: &mut Vec<Job>) -> Result<u64, String> {
+    async fn submit(&self, io: &Io, ledger: &mut Vec<Job>) -> Result<u64, Refusal> {
         let id = FIRST_ID + ledger.len() as u64;
         let sent_at = io.drill_time();
 
         let result = match self.perform(io, &self.submit, id).await {
             Ok(Said::Text(_)) => Ok(id),
-            Ok(Said::Nothing) => Err("`submit` gets 404 or nil".to_owned()),
-            Err(why) => Err(format!("`submit` {why}")),
+            Ok(Said::Nothing) => Err(Refusal::new("status 404", "gets 404 or nil".to_owned())),
+            Err(why) => Err(why),
         };
         io.print(match &result {
             Ok(_) => format!("job {id} is accepted"),
-            Err(why) => format!("job {id} has an unknown outcome: {why}"),
+            Err(why) => format!("job {id} has an unknown outcome: `submit` {}", why.how),
         });
 
         ledger.push(Job { id, sent_at, accepted_at: result.is_ok().then(|| io.drill_time()) });
@@ -194,8 +222,8 @@ impl Jobs {
     }
 
     /// How often each of these jobs was done.
-    async fn counts(&self, io: &Io, ids: &[u64]) -> Result<BTreeMap<u64, u64>, String> {
-        let ask = async |id| self.perform(io, &self.count, id).await.map_err(|why| format!("`count` {why}"));
+    async fn counts(&self, io: &Io, ids: &[u64]) -> Result<BTreeMap<u64, u64>, Refusal> {
+        let ask = async |id| self.perform(io, &self.count, id).await;
         let mut counts: BTreeMap<u64, u64> = ids.iter().map(|id| (*id, 0)).collect();
 
         if self.lists_jobs {
@@ -211,14 +239,16 @@ impl Jobs {
             let number = self.value.as_ref().map_or_else(|| last_number(&text), |value| value.find(&text));
             let is_blank = ["", "null"].contains(&text.trim());
             *count = number.or(is_blank.then_some(0)).ok_or_else(|| {
-                format!("`count` gives no number: {:?}", shortened(text.trim(), QUOTED_MAX))
+                Refusal::new(
+                    "no number",
+                    format!("gives no number: {:?}", shortened(text.trim(), QUOTED_MAX)),
+                )
             })?;
         }
         Ok(counts)
     }
 
-    /// The error follows the name of the key.
-    async fn perform(&self, io: &Io, action: &Action, id: u64) -> Result<Said, String> {
+    async fn perform(&self, io: &Io, action: &Action, id: u64) -> Result<Said, Refusal> {
         let value_of = |word: &str| (word == "id").then(|| id.to_string());
 
         let (service, exchange) = match action {
@@ -227,40 +257,51 @@ impl Jobs {
                 // Its host replaces the other placeholders, and removes escapes.
                 let command = command.replace("{id}", &id.to_string());
                 let (ending, _) = io.run(command, self.client.patience, None).await;
-                return if ending.is_success() { Ok(Said::Text(ending.output)) } else { Err(ending.how) };
+                if !ending.is_success() {
+                    return Err(Refusal::new("an error", ending.how));
+                }
+                return Ok(Said::Text(ending.output));
             }
         };
 
         let exchange = exchange.filled(|text| placeholders::expand(text, Syntax::Request, value_of));
-        let port = exchange.port.map_or_else(|| io.port_of(service, None), Ok)?;
+        let port = exchange.port.map_or_else(|| io.port_of(service, None), Ok);
+        let port = port.map_err(|why| Refusal::new(NO_ANSWER, why))?;
         let framing = match &exchange.speaks {
             Speaks::Http { method, .. } => Framing::Http { is_head: method == "HEAD" },
             Speaks::Lines(_) | Speaks::Redis(_) => Framing::Line,
         };
         let bytes = exchange.to_bytes(&format!("{service}:{port}"), &self.headers);
 
-        let outgoing =
-            Outgoing { service: service.clone(), port, bytes, framing, timeout: self.client.patience };
-        let answer = io.send(outgoing).await.map_err(|why| format!("gets {}", why.text()))?;
+        let timeout = self.client.patience;
+        let label = io.is_working().then(|| SUBMIT.to_owned());
+        let outgoing = Outgoing { service: service.clone(), port, bytes, framing, timeout, label };
+        let answer = io.send(outgoing).await.map_err(Refusal::unanswered)?;
         understand(&answer, framing)
     }
 }
 
-fn understand(answer: &[u8], framing: Framing) -> Result<Said, String> {
+fn understand(answer: &[u8], framing: Framing) -> Result<Said, Refusal> {
     let quoted = |text: &str| format!("{:?}", shortened(text.trim(), QUOTED_MAX));
 
     if let Framing::Http { is_head } = framing {
         let (response, _) = Response::parse(answer, is_head, true).expect("the connection has parsed it");
         return match response.status {
+            200..300 if response.reports_error() => {
+                Err(Refusal::new("an error", format!("gets an error: {}", quoted(&response.text()))))
+            }
             200..300 => Ok(Said::Text(response.text().into_owned())),
             404 => Ok(Said::Nothing),
-            status => Err(format!("gets status {status}: {}", quoted(&response.text()))),
+            status => {
+                let symptom = format!("status {status}");
+                Err(Refusal::new(&symptom, format!("gets {symptom}: {}", quoted(&response.text()))))
+            }
         };
     }
 
     match line(answer).expect("the connection has parsed it") {
         (200, text) if !is_complaint(&text) => Ok(Said::Text(text)),
         (404, _) => Ok(Said::Nothing),
-        _ => Err(format!("gets {}", quoted(&String::from_utf8_lossy(answer)))),
+        _ => Err(Refusal::new("an error", format!("gets {}", quoted(&String::from_utf8_lossy(answer))))),
     }
 }

@@ -4,7 +4,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use super::draws::RandomDrills;
+use super::draws::{PROGRAMS, RandomDrills};
 use super::drill::Loaded;
 use super::list::list;
 use crate::adapters::interface::{Backend, Listing, Repertoire, Request, Topic};
@@ -19,7 +19,6 @@ use crate::output::results::Rule;
 use crate::running::drill::Driver;
 use crate::running::pool::Pool;
 
-const PROGRAMS: &str = "programs";
 const SERVERS: &[Topic] = &[Topic {
     name: "servers",
     about: "how to test your own unmodified server",

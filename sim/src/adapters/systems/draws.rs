@@ -20,9 +20,9 @@ use crate::model::outcome::Failure;
 use crate::model::record::{Expectation, Record, ServiceWork};
 use crate::model::scenario::stack::Faults;
 use crate::model::scenario::{
-    Breakpoint, Demands, Dialect, DrillSpec, Fact, FaultSet, FuzzOptions, MEETS_WORK, Pattern, Purpose,
-    SEEDS_A_BOOT, ServiceCall, Start, Trigger, describe, earliest_with_breakpoints, shared_boot,
-    with_backend, without_steps,
+    Breakpoint, CHECKED, Demands, Dialect, DrillSpec, Fact, FaultSet, FuzzOptions, MEETS_WORK, MustJudge,
+    Pattern, Purpose, SEEDS_A_BOOT, ServiceCall, Start, Trigger, describe, earliest_with_breakpoints,
+    shared_boot, with_backend, without_steps,
 };
 use crate::model::verdict::{Cause, Process};
 use crate::running::drill::{Driver, Options, Random, first_influence, random_drills, recovery, survey};
@@ -32,6 +32,9 @@ use crate::running::fuzz::{
 };
 use crate::running::pool::{Lookahead, Pool, Reuse, RunRequest};
 use crate::running::stop::Stop;
+
+/// The name of the back end for unmodified programs.
+pub(super) const PROGRAMS: &str = "programs";
 
 pub(crate) struct RandomDrills<S: Driver> {
     pool: Pool<S>,
@@ -84,7 +87,10 @@ impl<S: Driver> RandomDrills<S> {
             }
             None => pool.system.random_with(None, tuning.clone()),
         };
-        let survival = survival.requiring_judged(tuning.requires_judged);
+        let waives_checked = like.as_ref().is_some_and(|like| like.off.contains_key(CHECKED.name));
+        // A test in Rust is judged by its own assertions.
+        let usual = if backend == PROGRAMS && !waives_checked { MustJudge::Any } else { MustJudge::Nothing };
+        let survival = survival.with_demands_of(&tuning, usual);
         Self { tuning, survival, order, ..Self::of(pool, backend, like, &demands, random) }
     }
 

@@ -34,7 +34,7 @@ impl Report {
         // A report of an earlier release counts such drills, and does not list their reasons.
         evidence.extend((self.basis.unchecked() > 0).then_some(untested(CHECKED.name)));
         evidence.extend(self.missed.iter().map(|goal| untested(goal)));
-        evidence.extend(self.unjudged_cells().map(|_| untested("require_judged")));
+        evidence.extend(self.lack_of_judgement().map(|_| untested("require_judged")));
         evidence.extend(self.lacks_crash_points().then_some(untested(CRASH_POINT)));
         evidence
     }
@@ -86,9 +86,9 @@ impl Report {
         self.basis.incomplete < self.totals.seeds
     }
 
-    /// How many cells keep it from passing, because the file has `require_judged`.
-    pub(crate) fn unjudged_cells(&self) -> Option<usize> {
-        self.survival.unjudged_but_required(self.is_whole())
+    /// Why its cells keep it from passing, if they do.
+    pub(crate) fn lack_of_judgement(&self) -> Option<String> {
+        self.survival.lack_of_judgement(self.is_whole(), self.basis.has_waived)
     }
 
     pub(crate) fn lacks_crash_points(&self) -> bool {

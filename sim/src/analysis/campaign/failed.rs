@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::analysis::backend::ChangedFiles;
 use crate::model::ordering::{Gather, OrderByKey};
 use crate::model::outcome::{self, Failure};
-use crate::model::record::{ClientWork, Detail, Record, identity};
+use crate::model::record::{ClientWork, Detail, Record, ShownExchange, identity};
 use crate::model::scenario::{FaultSet, KnownFailure};
 
 /// All seeds that failed for one reason.
@@ -113,6 +113,9 @@ pub struct Found {
     /// Whether a fault of its run met the work of client programs.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) meets_work: bool,
+    /// The requests and answers that show the failure of a visit.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) exchanges: Vec<ShownExchange>,
     /// Where the code of a test has panicked.
     #[serde(skip)]
     pub(crate) panic_place: Option<String>,
@@ -130,6 +133,7 @@ impl Found {
                 source: broken.source.to_owned(),
                 nodes: broken.nodes.clone(),
                 at_us: broken.at_us,
+                exchanges: broken.exchanges().to_vec(),
                 panic_place: if let Detail::Panic { place } = &broken.detail {
                     Some(place.clone())
                 } else {

@@ -155,10 +155,19 @@ impl Draft {
 
     pub(crate) fn set_facts(
         &mut self,
-        Found { fact, contradiction, invariant, source, at_us, nodes, meets_work, .. }: Found,
+        Found { fact, contradiction, invariant, source, at_us, nodes, meets_work, exchanges, .. }: Found,
     ) {
-        self.found =
-            Found { fact, contradiction, invariant, source, at_us, nodes, meets_work, ..self.found.clone() };
+        self.found = Found {
+            fact,
+            contradiction,
+            invariant,
+            source,
+            at_us,
+            nodes,
+            meets_work,
+            exchanges,
+            ..self.found.clone()
+        };
     }
 }
 

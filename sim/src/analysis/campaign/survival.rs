@@ -10,7 +10,7 @@ use super::tested::Tested;
 use super::unchecked::KeptDrill;
 use super::witness::ControlResult;
 use crate::model::record::basis::FAULTS;
-use crate::model::scenario::MEETS_WORK;
+use crate::model::scenario::{FuzzOptions, MEETS_WORK, MustJudge};
 use crate::model::text::say::{counted, time};
 use crate::running::fuzz::{Age, Control, Pair, Rota};
 
@@ -39,6 +39,8 @@ pub(crate) struct Survival {
     /// Whether the file asks that no cell is left unjudged.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     require_judged: bool,
+    #[serde(default, skip_serializing_if = "MustJudge::is_default")]
+    must_judge: MustJudge,
 }
 
 /// One situation of one service.
@@ -331,18 +333,53 @@ impl Survival {
         }
     }
 
-    pub(crate) fn requiring_judged(self, require_judged: bool) -> Self {
-        Self { require_judged, ..self }
+    /// `usual` applies if the file has no `must_judge`.
+    pub(crate) fn with_demands_of(self, options: &FuzzOptions, usual: MustJudge) -> Self {
+        let must_judge = options.must_judge.unwrap_or(usual);
+        Self { require_judged: options.requires_judged, must_judge, ..self }
     }
 
-    /// How many cells are not judged, if the file does not accept that. With `has_all_seeds`, those without any drill count too.
-    pub(super) fn unjudged_but_required(&self, has_all_seeds: bool) -> Option<usize> {
-        let is_unjudged = |cell: &&Cell| {
-            let is_unplayed = cell.obstacle.is_none() && cell.counts == Counts::default();
-            cell.counts.standing() == Standing::NotJudged || has_all_seeds && is_unplayed
+    /// Why the table keeps its campaign from passing. Without `has_all_seeds`, other shards may have played what it lacks.
+    pub(super) fn lack_of_judgement(&self, has_all_seeds: bool, has_waivers: bool) -> Option<String> {
+        let unjudged = self.cells.iter().filter(|cell| cell.counts.standing() == Standing::NotJudged).count();
+        let key = if self.require_judged { "require_judged" } else { "must_judge = \"played\"" };
+        if unjudged > 0 && (self.require_judged || self.must_judge == MustJudge::Played) {
+            return Some(format!(
+                "{} could not be judged, and the file has `{key}`",
+                counted(unjudged, "cell")
+            ));
+        }
+        if !has_all_seeds {
+            return None;
+        }
+
+        if let Some(progress) = self.describe_unplayed().filter(|_| self.require_judged) {
+            return Some(format!(
+                "the budget was too short for `require_judged`: {progress}; play more seeds, or write `must_judge = \"played\"` instead"
+            ));
+        }
+
+        // The drills with mixed faults have no cell, and are judged as those of a cell are.
+        let mut all = self.mixed;
+        self.cells.iter().for_each(|cell| all.merge(cell.counts));
+        let is_lacking = match all.standing() {
+            Standing::NotJudged => true,
+            // The faults had no effect or met no work, which a waiver may allow.
+            Standing::NotTried => all.inconclusive > 0 && !has_waivers,
+            Standing::Survived | Standing::Failed | Standing::Known | Standing::PartlyTried => false,
         };
-        let unjudged = self.cells.iter().filter(is_unjudged).count();
-        (self.require_judged && unjudged > 0).then_some(unjudged)
+        (is_lacking && self.must_judge != MustJudge::Nothing).then(|| {
+            "no cell was judged; follow the notes below the table, or write `must_judge = \"nothing\"` in [fuzz]".to_owned()
+        })
+    }
+
+    /// How far a campaign has come that has left cells without a drill.
+    pub(crate) fn describe_unplayed(&self) -> Option<String> {
+        let is_unplayed = |cell: &&Cell| cell.obstacle.is_none() && cell.counts == Counts::default();
+        let unplayed = self.cells.iter().filter(is_unplayed).count();
+        (unplayed > 0).then(|| {
+            format!("{} got no drill, as a round has {} seeds", counted(unplayed, "cell"), self.round)
+        })
     }
 
     pub(crate) fn of_pairs(

@@ -17,7 +17,7 @@ use crate::model::outcome::Failure;
 use crate::model::record::basis::{Basis, count, merge};
 use crate::model::record::{ExpectationState, NominalCost, Record};
 use crate::model::scenario::{FaultSet, FuzzOptions, KnownFailure};
-use crate::model::verdict::Waivers;
+use crate::model::verdict::{Waivers, split_request};
 
 /// The result of one seed.
 #[derive(Debug, Clone, Default)]
@@ -170,6 +170,7 @@ impl Tested {
     /// Turns its failure into one that a campaign counts like a known one, and reports with an example.
     pub(super) fn only_reported(mut self, faults: &FaultSet) -> Self {
         self.basis.known = Some(format!("optional: {}", KnownFailure::text_for(&self.identity, faults)));
+        self.basis.failed_request = None;
         self.optional_failure = Some(format!("after {faults}: {}", self.identity));
         Self { failure: None, void: None, ..self }
     }
@@ -204,7 +205,8 @@ impl Tested {
         self.unfired =
             if record.is_abandoned && record.drill_end.is_none() { Vec::new() } else { record.unfired };
         self.identity = record.identity.unwrap_or_default();
-        self.basis = Basis { known, ..record.basis };
+        let failed_request = split_request(&self.identity).1.map(str::to_owned);
+        self.basis = Basis { known, failed_request, ..record.basis };
         self.basis.judge_missed(&waivers);
         self.basis.judge_as_random();
     }

@@ -106,6 +106,11 @@ impl Diagnosis {
             suspects.retain(|suspect| suspect.certainty <= Certainty::Trigger);
         }
 
+        // The exchanges of a failed request say more than a guess about a connection.
+        if broken.is_some_and(|broken| broken.request().is_some()) {
+            suspects.retain(|suspect| suspect.certainty <= Certainty::Trigger);
+        }
+
         Some(Self {
             suspects,
             half_open,

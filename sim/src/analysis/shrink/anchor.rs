@@ -9,8 +9,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use firedrill_world::Instant;
+
 use super::cause::Wanted;
 use super::plainer::{is_valid, shorter_wait};
+use super::tie::{Tie, tie};
 use crate::model::ordering::OrderByKey;
 use crate::model::record::{Call, Record};
 use crate::model::scenario::{
@@ -70,9 +73,14 @@ pub(crate) fn anchor<S: Driver>(
         search.best = plain;
     }
 
+    let has_requests =
+        small.stack.as_ref().is_some_and(|stack| !stack.built_in.is_empty() && stack.has_one_client());
     for samples in SAMPLES {
         search.samples = samples;
         search.score = search.sample(&search.finished(&search.best), 0).0;
+        if has_requests {
+            search.tie_steps(pool);
+        }
 
         // An edit with which every sample fails ends the search, and most others are ruled out for that by a single run.
         for needed in [Needed::All, Needed::Gain] {
@@ -85,6 +93,9 @@ pub(crate) fn anchor<S: Driver>(
         if search.score * 4 >= samples {
             break;
         }
+    }
+    if has_requests {
+        search.tie_steps(pool);
     }
     search.forget_file_names();
 
@@ -120,6 +131,46 @@ struct Search<'a, S> {
 }
 
 impl<S: Driver> Search<'_, S> {
+    /// Ties each fault to a request, unless fewer samples fail then.
+    fn tie_steps(&mut self, pool: &Pool<S>) {
+        let stop = self.stop;
+        let trace = |drill| {
+            let request = RunRequest::new(drill).with(Options { trace: true, ..Options::default() });
+            pool.play(&request, stop).ok()
+        };
+
+        for index in 0..self.best.steps.len() {
+            let step = self.best.steps[index].clone();
+            let is_repair = step.action.args.targets().any(|target| *target == Target::DOWN)
+                || step.action.is_plain_restart();
+            let is_tied = Breakpoint::of_step(&step).is_some_and(|point| point.filter.during.is_some());
+            if is_repair || is_tied || matches!(step.start, Start::AfterStep(..)) {
+                continue;
+            }
+
+            let drill = self.finished(&self.best);
+            let Some((traced, calm)) = trace(drill.clone()).zip(trace(without_steps(&drill, |_| false)))
+            else {
+                return;
+            };
+            let Some(firing) = traced.firings.iter().find(|firing| firing.step == StepIx(index)) else {
+                continue;
+            };
+            let Some(Tie { breakpoint, delay }) =
+                tie(&step, firing.at.as_micros(), &traced.calls, &calm.calls)
+            else {
+                continue;
+            };
+
+            self.try_edit(self.score, |drill| {
+                // The later steps keep their distance from the moment at which this one has fired.
+                drill.steps[index].start = Start::At(firing.at.since(Instant::ZERO));
+                wait_for(drill, index, Trigger::Breakpoint(breakpoint.clone()));
+                drill.steps[index].start = Start::AfterEvent(Trigger::Breakpoint(breakpoint), delay);
+            });
+        }
+    }
+
     /// A call that comes once is missed by a breakpoint that begins to count too late.
     fn count_from_start(&mut self, needed: Needed) {
         for index in 0..self.best.steps.len() {
@@ -170,7 +221,7 @@ impl<S: Driver> Search<'_, S> {
             let Some(firing) = firings.find(|firing| small.steps[firing.step.0].action == step.action) else {
                 continue;
             };
-            if is_repair {
+            if is_repair || Breakpoint::of_step(&step).is_some_and(|point| point.filter.during.is_some()) {
                 continue;
             }
 

@@ -18,6 +18,7 @@ mod reduce;
 #[doc(hidden)]
 pub mod script;
 mod search;
+mod tie;
 mod tree;
 pub mod values;
 

@@ -1,7 +1,8 @@
 //! `fuzz --accept`: adds the failures of a campaign to `known` in its file, so that later campaigns fail only on new ones.
 //!
-//! Invariant: the file changes only by inserted text, and is replaced in one step.
+//! Invariant: only `known` changes in the file, which is replaced in one step.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::path::Path;
 
@@ -12,8 +13,11 @@ use crate::model::outcome::Failure;
 use crate::model::record::identity;
 use crate::model::scenario::KnownFailure;
 use crate::model::scenario::stack::CHECK;
-use crate::model::verdict::with_first_error;
+use crate::model::verdict::{narrowed, with_first_error};
 use crate::running::stop::Stop;
+
+/// For each broad entry of `known`, the entries that take its place.
+type Replacements = BTreeMap<String, Vec<String>>;
 
 /// Returns whether every failure is known now.
 pub(super) fn accept(
@@ -49,12 +53,25 @@ pub(super) fn accept(
     patterns.sort();
     patterns.dedup();
     let path = file.path.display();
-    if patterns.is_empty() {
+
+    let narrow = |(entry, requests): (&String, &BTreeSet<String>)| {
+        (entry.clone(), requests.iter().map(|request| narrowed(entry, request)).collect())
+    };
+    let replacements: Replacements = report.basis.broad.iter().map(narrow).collect();
+    if patterns.is_empty() && replacements.is_empty() {
         writeln!(out, "There is no failure to accept, and {path} is unchanged.")?;
         return Ok(is_complete);
     }
 
-    add_known(&file.path, &patterns)?;
+    edit_known(&file.path, &patterns, &replacements)?;
+    for (entry, narrower) in &replacements {
+        writeln!(out, "\nNarrowed `{entry}` in {path}; remove any line that you had not meant to accept:")?;
+        narrower.iter().try_for_each(|pattern| writeln!(out, "  {pattern}"))?;
+    }
+    if patterns.is_empty() {
+        return Ok(is_complete);
+    }
+
     writeln!(out, "\nAdded to `known` in {path}:")?;
     for pattern in &patterns {
         writeln!(out, "  {pattern}")?;
@@ -85,14 +102,24 @@ fn patterns_of(causes: Causes<'_>, stop: &Stop) -> Vec<String> {
     }
 }
 
-fn add_known(path: &Path, patterns: &[String]) -> Result<(), String> {
+fn edit_known(path: &Path, patterns: &[String], replacements: &Replacements) -> Result<(), String> {
     // The file may have been edited while the campaign ran. Writing through a link keeps that link.
     let unwritable = |error| refusal::writing(path, &error);
     let target = path.canonicalize().map_err(unwritable)?;
     let text = std::fs::read_to_string(&target).map_err(unwritable)?;
 
-    let edited = with_known(&text, patterns).ok_or_else(|| {
-        let list = toml::Value::from(patterns.to_vec());
+    let mut edited = Some(text);
+    for (entry, narrower) in replacements {
+        edited = edited.and_then(|text| with_replaced(&text, entry, narrower));
+    }
+    if !patterns.is_empty() {
+        edited = edited.and_then(|text| with_known(&text, patterns));
+    }
+
+    let edited = edited.ok_or_else(|| {
+        let list = toml::Value::from(Vec::from_iter(
+            patterns.iter().chain(replacements.values().flatten()).cloned(),
+        ));
         format!(
             "{} cannot be edited in its present form; add these to `known` in [fuzz]: {list}",
             path.display()
@@ -110,9 +137,35 @@ fn add_known(path: &Path, patterns: &[String]) -> Result<(), String> {
     replace().inspect_err(|_| _ = std::fs::remove_file(&temporary)).map_err(unwritable)
 }
 
+/// `None` if the file itself does not have the entry.
+fn with_replaced(text: &str, entry: &str, narrower: &[String]) -> Option<String> {
+    let (mark, text) = split_byte_order_mark(text);
+    let top = Table::parse(text).ok()?;
+    let Value::Table(fuzz) = &top.get("fuzz")?.node.value else { return None };
+    let Value::List(known) = &fuzz.get("known")?.node.value else { return None };
+    let span = known.iter().find(|item| matches!(&item.value, Value::Text(own) if own == entry))?.span;
+
+    let separator = if text.contains("\r\n") { ",\r\n  " } else { ",\n  " };
+    let items: Vec<String> =
+        narrower.iter().map(|pattern| toml::Value::from(pattern.as_str()).to_string()).collect();
+    let [start, end] = [span.start, span.end].map(|offset| offset_in(text, offset));
+    Some([mark, text.get(..start)?, &items.join(separator), text.get(end..)?].concat())
+}
+
+/// The offset of a span in the text itself. The parser counts CRLF as one byte.
+fn offset_in(text: &str, parsed_offset: usize) -> usize {
+    let bytes = text.as_bytes();
+    let mut counted = (0..bytes.len()).filter(|at| !bytes[..=*at].ends_with(b"\r\n"));
+    counted.nth(parsed_offset).unwrap_or(text.len())
+}
+
+fn split_byte_order_mark(text: &str) -> (&str, &str) {
+    text.split_at(if text.starts_with('\u{feff}') { '\u{feff}'.len_utf8() } else { 0 })
+}
+
 /// `None` unless the result has exactly the earlier content, and these patterns.
 fn with_known(text: &str, patterns: &[String]) -> Option<String> {
-    let (mark, text) = text.split_at(if text.starts_with('\u{feff}') { '\u{feff}'.len_utf8() } else { 0 });
+    let (mark, text) = split_byte_order_mark(text);
     let newline = if text.contains("\r\n") { "\r\n" } else { "\n" };
     let item = |pattern: &String| format!("{newline}  {},", toml::Value::from(pattern.as_str()));
     let items: String = patterns.iter().map(item).collect();
@@ -126,13 +179,13 @@ fn with_known(text: &str, patterns: &[String]) -> Option<String> {
     // The table may have a header, braces or dotted keys. The comparison below tells which.
     let mut insertions = Vec::new();
     if let Some(known) = known {
-        insertions.push((known.node.span.start + "[".len(), items));
+        insertions.push((offset_in(text, known.node.span.start) + "[".len(), items));
     } else if let Some(fuzz) = fuzz {
-        let start = text[..fuzz.key_span.start].rfind('\n').map_or(0, |end| end + 1);
+        let start = text[..offset_in(text, fuzz.key_span.start)].rfind('\n').map_or(0, |end| end + 1);
         let end = text[start..].find(newline).map_or(text.len(), |end| start + end);
         insertions.push((end, format!("{newline}{list}")));
         insertions.push((start, format!("fuzz.{list}{newline}")));
-        insertions.push((fuzz.node.span.start + "{".len(), format!(" {list},")));
+        insertions.push((offset_in(text, fuzz.node.span.start) + "{".len(), format!(" {list},")));
     } else {
         insertions.push((text.len(), format!("{newline}[fuzz]{newline}{list}{newline}")));
     }
@@ -155,8 +208,18 @@ mod tests {
     use super::*;
 
     #[test]
+    fn an_entry_is_replaced_in_its_place() {
+        let text = "\u{feff}[fuzz]\r\nknown = ['a', 'b', 'c'] # why\r\n";
+        let edited = "\u{feff}[fuzz]\r\nknown = ['a', \"p\",\r\n  \"q\", 'c'] # why\r\n";
+
+        assert_eq!(with_replaced(text, "b", &["p".to_owned(), "q".to_owned()]).as_deref(), Some(edited));
+        assert_eq!(with_replaced(text, "d", &["p".to_owned()]), None);
+    }
+
+    #[test]
     fn patterns_are_added_however_the_table_is_written() {
         for (text, edited) in [
+            ("a = 1\r\n\r\n[fuzz]\r\nknown = []\r\n", "a = 1\r\n\r\n[fuzz]\r\nknown = [\r\n  \"p\",]\r\n"),
             ("a = 1", "a = 1\n[fuzz]\nknown = [\n  \"p\",\n]\n"),
             ("[fuzz] # why\naim = false\n", "[fuzz] # why\nknown = [\n  \"p\",\n]\naim = false\n"),
             ("[fuzz]\nknown = ['q'] # why\n", "[fuzz]\nknown = [\n  \"p\",'q'] # why\n"),

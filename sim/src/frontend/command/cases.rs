@@ -13,7 +13,7 @@ use crate::adapters::interface::Backend;
 use crate::analysis::campaign::{Failed, Found, GOALS_FROM_SEEDS, Gap, KeptDrill, Report, Terms, untested};
 use crate::model::exit::Exit;
 use crate::model::record::basis::FAULTS;
-use crate::model::record::{Conclusion, identity};
+use crate::model::record::{Conclusion, ShownExchange, identity};
 use crate::model::seeds::Shard;
 use crate::model::text::say::{self, Fact, count, moment};
 use crate::model::verdict::Evidence;
@@ -148,7 +148,7 @@ impl<'a> CampaignResult<'a> {
             || report.basis.unchecked() > 0
             || report.gaps().next().is_some()
             || report.lacks_crash_points()
-            || report.unjudged_cells().is_some()
+            || report.lack_of_judgement().is_some()
     }
 
     /// The command that shows why a check did not run.
@@ -354,6 +354,7 @@ impl<'a> CampaignResult<'a> {
                 ),
             ),
         ]);
+        details.splice(..0, ShownExchange::facts(&found.exchanges));
         details.retain(|(_, value)| !value.is_empty());
         details.extend(file.clone().map(|file| ("kept as", file)));
         let message =
@@ -475,7 +476,8 @@ impl<'a> CampaignResult<'a> {
                 "no drill had an effective fault and ran every check that its file asks for",
             ),
             None if report.failures.is_empty() && self.is_unchecked() => {
-                Finding::error("nothing_ran", "not every drill ran every check that its file asks for")
+                let missed = || "not every drill ran every check that its file asks for".to_owned();
+                Finding::error("nothing_ran", report.lack_of_judgement().unwrap_or_else(missed))
             }
             None => {
                 return self.case(

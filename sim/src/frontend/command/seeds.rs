@@ -1,12 +1,14 @@
 //! Which seed `run` reports, if it plays several: those of `--seeds`, those of a finding, or further ones for `fails`.
 
 use std::path::Path;
+use std::time::Duration;
 
 use super::context::{Case, Context};
 use crate::analysis::backend::{Halt, Play, TrialResult};
 use crate::model::outcome::Failure;
+use crate::model::record::Learned;
 use crate::model::record::basis::Basis;
-use crate::model::scenario::SEEDS_UNMEASURED;
+use crate::model::scenario::{Anchors, SEEDS_UNMEASURED, Variant};
 use crate::model::seeds::Seeds;
 use crate::running::stop::Stop;
 
@@ -68,6 +70,7 @@ pub(super) fn of_finding(
     let mut choice = Choice { seed: first, ..Choice::default() };
     let mut has_passed = false;
     let mut is_known = false;
+    let mut learned = None;
 
     while choice.played < most {
         // Seeing the known defect does not end the search: a later seed may fail for another reason.
@@ -79,6 +82,7 @@ pub(super) fn of_finding(
         let seed = first.wrapping_add(choice.played);
         let trial = trials.next().expect("there are `most` of them")?;
         choice.played += 1;
+        learned = learned.or_else(|| trial.basis.learned.clone());
 
         match trial.result {
             TrialResult::Failed => return Ok(Choice { seed, failure: trial.failure, ..choice }),
@@ -95,7 +99,88 @@ pub(super) fn of_finding(
             }
         }
     }
-    Ok(choice)
+
+    match case.demands.anchors {
+        Some(anchors) if asked.is_none() && !is_known => {
+            let delays = sweep_delays(learned.as_deref(), anchors);
+            sweep(
+                case,
+                anchors,
+                &delays,
+                Sweep { choice, passed_with: has_passed.then_some(Duration::ZERO) },
+                stop,
+            )
+        }
+        Some(_) | None => Ok(choice),
+    }
+}
+
+/// A search that has not found the failure of a finding yet.
+struct Sweep {
+    choice: Choice,
+    /// The delay of the first variant that has tested something.
+    passed_with: Option<Duration>,
+}
+
+/// Delays that take the steps of a finding through a whole visit. A step that is tied to its request waits for that by itself.
+fn sweep_delays(learned: Option<&Learned>, anchors: Anchors) -> Vec<Duration> {
+    const OF_TIED: usize = 6;
+    const DELAYS_MAX: usize = 200;
+
+    let Some(learned) = learned.filter(|_| !anchors.is_in_setup) else { return Vec::new() };
+    let count = if anchors.is_tied { OF_TIED } else { (learned.requests.len() * 2).min(DELAYS_MAX) } as u64;
+    (1..=count).map(|number| Duration::from_micros(learned.takes_us * number / count)).collect()
+}
+
+/// An edit of the visit moves its requests in time, and one of the program moves the calls within a request. So a finding that seems to be
+/// fixed is tried at other moments of the visit, and then at the neighbours of its calls.
+fn sweep(
+    case: &Case<'_>,
+    anchors: Anchors,
+    delays: &[Duration],
+    mut search: Sweep,
+    stop: &Stop,
+) -> Result<Choice, Halt> {
+    let offsets: Vec<u64> = delays.iter().map(|delay| Variant::sweep_offset(*delay, 0)).collect();
+    if search.finds_failure(case, &offsets, stop)? {
+        return Ok(search.choice);
+    }
+
+    if let Some(delay) = search.passed_with {
+        let offsets: Vec<u64> = anchors.shifts().map(|shift| Variant::sweep_offset(delay, shift)).collect();
+        search.finds_failure(case, &offsets, stop)?;
+    }
+    Ok(search.choice)
+}
+
+impl Sweep {
+    /// Plays the variants with these offsets, until one fails or shows the known defect.
+    fn finds_failure(&mut self, case: &Case<'_>, offsets: &[u64], stop: &Stop) -> Result<bool, Halt> {
+        let own = case.drill.head().seed;
+        let variants: Vec<Variant> =
+            offsets.iter().map(|offset| case.variant(own.wrapping_add(*offset))).collect();
+        let variant_at = |index| variants[usize::try_from(index).expect("it is below their number")];
+
+        for (trial, variant) in case.drill.trials(variants.len() as u64, &variant_at, stop).zip(&variants) {
+            let trial = trial?;
+            self.choice.played += 1;
+
+            match trial.result {
+                TrialResult::Failed | TrialResult::Known => {
+                    self.choice.seed = variant.seed;
+                    self.choice.failure =
+                        if trial.result == TrialResult::Failed { trial.failure } else { None };
+                    return Ok(true);
+                }
+                TrialResult::Passed if self.passed_with.is_none() => {
+                    self.passed_with = Some(variant.delay);
+                    self.choice.seed = variant.seed;
+                }
+                TrialResult::Passed | TrialResult::Inconclusive => {}
+            }
+        }
+        Ok(false)
+    }
 }
 
 /// Of a file whose own seed does not show the defect of `fails`: a seed that does, or its own.

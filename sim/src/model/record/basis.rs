@@ -1,7 +1,7 @@
 //! What a verdict rests on: the operations that were acknowledged, the checks that ran, and those that did not.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
@@ -11,6 +11,7 @@ use super::property::Properties;
 use crate::model::scenario::MEETS_WORK;
 use crate::model::text::Secrets;
 use crate::model::text::say::{Fact, count as grouped};
+use crate::model::verdict::split_request;
 use crate::model::verdict::{Cause, Evidence, Ruling, Waivers, judge};
 
 /// The label of a warning.
@@ -42,6 +43,9 @@ pub struct Basis {
     /// The failure of `known` in `[fuzz]` that ended the run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) known: Option<String>,
+    /// For a failure of `[visit]` or `[jobs]` in a campaign, the part of its identity that names the request.
+    #[serde(skip)]
+    pub(crate) failed_request: Option<String>,
     /// The guarantees that the run did without.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) gave_up: Vec<Concession>,
@@ -286,7 +290,7 @@ pub(crate) struct Tally {
     pub(crate) excused: u64,
     /// Whether a run has left out a check that its file waives.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    has_waived: bool,
+    pub(crate) has_waived: bool,
     /// The keys of `skipped` that are warnings, each with its count in all runs.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     warnings: BTreeMap<String, u64>,
@@ -294,9 +298,15 @@ pub(crate) struct Tally {
     pub(crate) properties: Properties,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) known: BTreeMap<String, u64>,
+    /// The entries of `known` that name no request, with the requests of the failures that they have matched.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) broad: BTreeMap<String, BTreeSet<String>>,
     /// The runs that did without each guarantee.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     gave_up: BTreeMap<String, u64>,
+    /// The writes and fields of the recorded visit that are not judged.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    blind_spots: BTreeSet<String>,
 }
 
 impl Tally {
@@ -305,8 +315,14 @@ impl Tally {
         self.properties.merge(&basis.properties);
         self.incomplete += u64::from(basis.missed().is_some() || basis.known.is_some());
         basis.known.iter().for_each(|failure| count(&mut self.known, failure, 1));
+        if let Some((entry, request)) = basis.known.as_ref().zip(basis.failed_request.as_ref())
+            && split_request(entry).1.is_none()
+        {
+            self.broad.entry(entry.clone()).or_default().insert(request.clone());
+        }
         basis.checked.iter().for_each(|check| count(&mut self.checked, check, 1));
         basis.gave_up.iter().for_each(|concession| count(&mut self.gave_up, &concession.general_text(), 1));
+        self.blind_spots.extend(basis.learned.iter().flat_map(|learned| learned.blind_spots()));
         let is_excused = basis.skipped.iter().all(|skipped| skipped.warning || !skipped.required);
         self.excused += u64::from(basis.missed().is_some() && basis.known.is_none() && is_excused);
         for skipped in &basis.skipped {
@@ -339,16 +355,25 @@ impl Tally {
             .chain(self.properties.facts(runs))
             .chain(known)
             .chain(gave_up)
+            .chain(self.blind_spots.iter().map(|line| ("unjudged", line.clone())))
             .chain(rest)
             .collect()
     }
 
     /// Each warning of so many runs, with its counts.
     pub(crate) fn warnings(&self, runs: u64) -> impl Iterator<Item = String> {
-        self.warnings.iter().map(move |(text, number)| {
+        let broad = self.broad.iter().map(|(entry, requests)| {
+            let requests = Vec::from_iter(requests.iter().cloned()).join("; ");
+            format!(
+                "known: `{entry}` is broad, and would hide a failure of any other request; `fuzz --accept` narrows it to {requests}"
+            )
+        });
+
+        let of_drills = self.warnings.iter().map(move |(text, number)| {
             let drills = self.skipped.get(text).copied().unwrap_or_default();
             format!("{text} ({}, in {} of {} drills)", times(*number), grouped(drills), grouped(runs))
-        })
+        });
+        broad.chain(of_drills)
     }
 
     /// How many runs missed a check without an excuse or a known failure.
@@ -373,7 +398,11 @@ impl Tally {
         merge(&mut self.warnings, &other.warnings);
         self.properties.merge(&other.properties);
         merge(&mut self.known, &other.known);
+        for (entry, requests) in &other.broad {
+            self.broad.entry(entry.clone()).or_default().extend(requests.iter().cloned());
+        }
         merge(&mut self.gave_up, &other.gave_up);
+        self.blind_spots.extend(other.blind_spots.iter().cloned());
         merge(&mut self.checked, &other.checked);
         merge(&mut self.skipped, &other.skipped);
         merge(&mut self.refused_calls, &other.refused_calls);

@@ -7,6 +7,7 @@ use std::sync::Mutex;
 use firedrill_world::{HostIx, Instant};
 use serde::{Deserialize, Deserializer, Serialize};
 
+use super::failed_request::{FailedRequest, ShownExchange};
 use crate::model::clients::{Anomaly, OperationId};
 use crate::model::scenario::stack::{ASSERTION, CHECK};
 use crate::model::scenario::{DrillSpec, InvariantRow};
@@ -74,6 +75,9 @@ pub enum Detail {
         is_late: bool,
     },
 
+    /// A check of `[visit]` or `[jobs]` failed.
+    Request(Box<FailedRequest>),
+
     /// The code of a test panicked.
     Panic {
         /// The file, the line and the column.
@@ -122,6 +126,15 @@ impl BrokenRule {
         [CHECK.name, ASSERTION.name].contains(&self.oracle)
     }
 
+    pub(crate) fn request(&self) -> Option<&FailedRequest> {
+        if let Detail::Request(request) = &self.detail { Some(request) } else { None }
+    }
+
+    /// The requests and answers that show it.
+    pub(crate) fn exchanges(&self) -> &[ShownExchange] {
+        self.request().map_or(&[], |request| &request.exchanges)
+    }
+
     fn message(&self) -> &str {
         if self.is_named_by_user() { self.invariant } else { &self.fact }
     }
@@ -135,6 +148,7 @@ impl BrokenRule {
             masked: self.unmasked.is_some().then(|| self.message()),
             site: self.site.as_deref().unwrap_or_default(),
             first_error: self.first_error.as_deref(),
+            request: self.request().map(|request| (&*request.label, &*request.symptom)),
             has_ended_run: true,
             is_name: self.is_named_by_user(),
             liveness: self.liveness,

@@ -3,6 +3,7 @@
 use firedrill_world::HostIx;
 use serde::{Deserialize, Serialize};
 
+use crate::model::scenario::Breakpoint;
 use crate::model::scenario::{Operation, StepIx};
 
 /// Something that happened in a run.
@@ -142,4 +143,29 @@ pub(crate) struct Call {
     pub(crate) exchange: Option<(usize, crate::model::scenario::RequestKind)>,
     /// The code that made it.
     pub(crate) site: String,
+    /// The request of a built-in client that was in flight, unless there were several.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) during: Option<InFlight>,
+}
+
+/// One request of `[visit]` or `[jobs]`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct InFlight {
+    /// As `during` names it.
+    pub(crate) label: String,
+    /// Tells it from other requests with that label.
+    pub(crate) number: u64,
+}
+
+impl Call {
+    /// Whether a breakpoint counts it, apart from the breakpoint's time and request.
+    pub(crate) fn fits(&self, breakpoint: &Breakpoint) -> bool {
+        let request = self.exchange.as_ref().map(|(_, request)| request);
+        let has_kind = breakpoint.filter.request.as_ref().is_none_or(|wanted| Some(wanted) == request);
+        breakpoint.watches(HostIx(self.host), self.operation) && breakpoint.matches(&self.object) && has_kind
+    }
+
+    pub(crate) fn is_during(&self, label: &str) -> bool {
+        self.during.as_ref().is_some_and(|request| request.label == label)
+    }
 }

@@ -33,8 +33,13 @@ impl Record {
             identity = format!("{identity}: {message}");
         }
 
-        let first_error = self.named_rule().and_then(|broken| broken.first_error.clone());
-        Some(first_error.map(|error| verdict::add_first_error(&identity, &error)).unwrap_or(identity))
+        // A log line is reworded more often than a request changes.
+        let Some(broken) = self.named_rule() else { return Some(identity) };
+        Some(match (broken.request(), &broken.first_error) {
+            (Some(request), _) => verdict::add_request(&identity, &request.label, &request.symptom),
+            (None, Some(error)) => verdict::add_first_error(&identity, error),
+            (None, None) => identity,
+        })
     }
 }
 

@@ -1,9 +1,11 @@
 //! What firedrill has learned about a recorded visit, for the user to confirm or correct.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use serde::{Deserialize, Serialize};
 
-use crate::model::text::Secrets;
 use crate::model::text::say::Fact;
+use crate::model::text::{Secrets, inert};
 
 const LABEL: &str = "learned";
 /// More fields are counted.
@@ -16,6 +18,45 @@ pub struct Learned {
     pub requests: Vec<LearnedRequest>,
     /// How many recorded requests are not played, for each reason.
     pub left_out: Vec<(String, usize)>,
+    /// How long a visit takes without faults, in microseconds.
+    #[serde(default)]
+    pub takes_us: u64,
+}
+
+/// A way in which a write can go wrong.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum WriteFault {
+    /// It is acknowledged, and has no effect.
+    Lost,
+    /// It has only a part of its effect.
+    HalfDone,
+    /// It has its effect twice.
+    DoneTwice,
+}
+
+impl WriteFault {
+    const ALL: [Self; 3] = [Self::Lost, Self::HalfDone, Self::DoneTwice];
+
+    fn name(&self) -> String {
+        match self {
+            Self::Lost => "lost",
+            Self::HalfDone => "half done",
+            Self::DoneTwice => "done twice",
+        }
+        .to_owned()
+    }
+}
+
+/// A short number that a request takes from an earlier answer. Its fields are those of an entry of `carry`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TakenId {
+    /// Its name in the request.
+    pub field: String,
+    /// The number of the request whose answer has it.
+    pub from: usize,
+    /// Its name in that answer.
+    pub source: String,
 }
 
 /// One request of a visit.
@@ -23,6 +64,12 @@ pub struct Learned {
 pub struct LearnedRequest {
     /// Its method and its path.
     pub request: String,
+    /// Its operation, if it is a call of GraphQL or JSON-RPC.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub operation: Option<String>,
+    /// Its name in identities, and in `during` of a breakpoint.
+    #[serde(default)]
+    pub label: String,
     /// Whether it is taken to change something.
     pub is_write: bool,
     /// The recorded values that it sends first, and that differ in each visit.
@@ -31,10 +78,28 @@ pub struct LearnedRequest {
     pub carried: Vec<String>,
     /// For a write, the numbers of the reads that show its effect.
     pub shown_by: Vec<usize>,
+    /// The short numbers that it takes from earlier answers.
+    #[serde(default)]
+    pub taken: Vec<TakenId>,
+    /// The names of the short numbers that it sends as recorded, although an earlier answer has them as ids.
+    #[serde(default)]
+    pub kept: Vec<String>,
+    /// For a write, the faults of it that the reads would notice.
+    #[serde(default)]
+    pub noticed: Vec<WriteFault>,
+    /// Whether a visit sends it again with its idempotency key after an unknown outcome.
+    #[serde(default)]
+    pub is_sent_again: bool,
+    /// For a read, the numbers that all visits move, and that are compared with their writes.
+    #[serde(default)]
+    pub counted: Vec<String>,
     /// For a read, the fields that are compared after the recovery.
     pub judged: Vec<String>,
     /// For a read, the fields whose values are not.
     pub varying: Vec<String>,
+    /// For a read, whether its answer is a page, in which only the visit's names are looked for.
+    #[serde(default)]
+    pub is_page: bool,
 }
 
 fn first_few(names: &[String]) -> String {
@@ -46,13 +111,29 @@ fn first_few(names: &[String]) -> String {
 }
 
 impl LearnedRequest {
+    fn name(&self) -> String {
+        self.operation
+            .as_ref()
+            .map_or_else(|| self.request.clone(), |operation| format!("{} {operation}", self.request))
+    }
+
     fn text(&self) -> String {
+        let taken = self
+            .taken
+            .iter()
+            .map(|TakenId { field, from, source }| format!("{field} from {source} of {from}"));
+        let taken: Vec<String> = taken.collect();
+        let noticed: Vec<String> = self.noticed.iter().map(WriteFault::name).collect();
         let shown_by: Vec<String> = self.shown_by.iter().map(usize::to_string).collect();
         let lists = [
             ("fresh", &self.fresh),
+            ("takes", &taken),
+            ("keeps", &self.kept),
             ("carries", &self.carried),
             ("shown by", &shown_by),
+            ("noticed if", &noticed),
             ("judges", &self.judged),
+            ("counts", &self.counted),
             ("varying", &self.varying),
         ];
 
@@ -60,10 +141,13 @@ impl LearnedRequest {
         for (label, names) in lists.into_iter().filter(|(_, names)| !names.is_empty()) {
             clauses.push(format!("{label} {}", first_few(names)));
         }
-        if self.shown_by.is_empty() && self.judged.is_empty() {
+        if self.is_sent_again {
+            clauses.push("sent again after an unknown outcome".to_owned());
+        }
+        if self.shown_by.is_empty() && self.judged.is_empty() && self.counted.is_empty() {
             clauses.push("not judged".to_owned());
         }
-        format!("{}: {}", self.request, clauses.join("; "))
+        format!("{}: {}", self.name(), clauses.join("; "))
     }
 }
 
@@ -78,12 +162,74 @@ impl Learned {
             self.left_out.iter().map(|(why, count)| format!("{why} ({count})")).collect();
         lines.extend((!left_out.is_empty()).then(|| format!("left out: {}", left_out.join(", "))));
 
-        lines.into_iter().map(|line| (LABEL, crate::model::text::inert::line(&line))).collect()
+        lines.into_iter().map(|line| (LABEL, inert::line(&line))).collect()
+    }
+
+    /// What no drill of this visit can notice, for the report of a campaign.
+    pub(crate) fn blind_spots(&self) -> Vec<String> {
+        let mut writes: BTreeMap<Vec<WriteFault>, Vec<String>> = BTreeMap::new();
+        let mut fields = BTreeSet::new();
+
+        for (request, number) in self.requests.iter().zip(1..) {
+            fields.extend(request.varying.iter().cloned());
+
+            // HTTP defines these methods as idempotent.
+            let is_idempotent = ["PUT ", "DELETE "].iter().any(|method| request.request.starts_with(method));
+            let mut unnoticed = WriteFault::ALL.to_vec();
+            unnoticed.retain(|fault| !request.noticed.contains(fault));
+            unnoticed.retain(|fault| *fault != WriteFault::DoneTwice || !is_idempotent);
+
+            if request.is_write && !unnoticed.is_empty() {
+                writes.entry(unnoticed).or_default().push(format!("request {number} (`{}`)", request.name()));
+            }
+        }
+
+        let mut lines = Vec::new();
+        for (faults, requests) in writes {
+            let faults: Vec<String> = faults.iter().map(WriteFault::name).collect();
+            lines.push(format!(
+                "no read would show it if a write is {}: {}",
+                faults.join(" or "),
+                requests.join(", ")
+            ));
+        }
+        if !fields.is_empty() {
+            lines.push(format!("these fields vary without faults: {}", Vec::from_iter(fields).join(", ")));
+        }
+        if self.requests.iter().any(|request| request.is_page) {
+            lines.push(
+                "whatever a page shows beside its title and the visit's names, such as amounts".to_owned(),
+            );
+        }
+        if self.requests.iter().any(|request| request.is_write) {
+            lines.push("races between requests, as visits are played one after the other".to_owned());
+        }
+        lines.iter().map(|line| inert::line(line)).collect()
     }
 
     pub(super) fn mask(&mut self, secrets: &Secrets) {
-        for LearnedRequest { request, fresh, carried, judged, varying, .. } in &mut self.requests {
-            secrets.mask_all([fresh, carried, judged, varying].into_iter().flatten().chain([request]));
+        for LearnedRequest {
+            request,
+            label,
+            operation,
+            fresh,
+            carried,
+            taken,
+            kept,
+            judged,
+            counted,
+            varying,
+            ..
+        } in &mut self.requests
+        {
+            secrets.mask_all(
+                [fresh, carried, kept, judged, counted, varying]
+                    .into_iter()
+                    .flatten()
+                    .chain([request, label]),
+            );
+            secrets.mask_all(operation);
+            secrets.mask_all(taken.iter_mut().flat_map(|TakenId { field, source, .. }| [field, source]));
         }
     }
 }

@@ -10,6 +10,7 @@ mod concession;
 mod conclusion;
 mod event;
 mod expectation;
+mod failed_request;
 pub mod identity;
 mod judgement;
 mod learned;
@@ -24,14 +25,16 @@ pub(crate) mod trail;
 pub use self::broken::{BrokenRule, Detail, intern};
 pub(crate) use self::client_work::ClientWork;
 pub use self::conclusion::{Conclusion, FailureKind};
-pub(crate) use self::event::Call;
+pub(crate) use self::event::{Call, InFlight};
 pub use self::event::{Event, EventKind, KernelNote, NoteKind};
 pub use self::expectation::{Expectation, ExpectationState};
 #[doc(hidden)]
-pub use self::learned::{Learned, LearnedRequest};
+pub use self::failed_request::{ExchangeRole, FailedRequest, ShownExchange};
+#[doc(hidden)]
+pub use self::learned::{Learned, LearnedRequest, TakenId, WriteFault};
 pub use self::legend::Drawing;
 pub use self::released::{entries, results};
 pub use self::run::{Beliefs, Change, Firing, NominalCost, Record};
 pub(crate) use self::run::{ProcessExit, mask_events};
-pub(crate) use self::service::{CallerSpan, ServiceWork, UsualRequest};
+pub(crate) use self::service::{CallerSpan, FirstStart, ServiceWork, UsualRequest};
 pub use self::trail::Mark;

@@ -3,6 +3,8 @@
 use firedrill_world::HostIx;
 use serde::{Deserialize, Serialize};
 
+use crate::model::scenario::Operation;
+
 use crate::model::scenario::Listener;
 
 /// The work of one service.
@@ -23,6 +25,25 @@ pub(crate) struct ServiceWork {
     pub(crate) callers: Vec<CallerSpan>,
     /// The other hosts whose programs mount a shared volume that it has changed.
     pub(crate) volume_sharers: Vec<HostIx>,
+    /// That of its first replica.
+    #[serde(default)]
+    pub(crate) first_start: FirstStart,
+}
+
+/// How often a program may have changed stored data in the set-up, between its start and its first readiness.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct FirstStart {
+    pub(crate) syncs: u64,
+    pub(crate) sends: u64,
+}
+
+impl FirstStart {
+    pub(crate) const OPERATIONS: [Operation; 2] = [Operation::Sync, Operation::Send];
+
+    pub(crate) fn count(&mut self, operation: Operation) {
+        self.syncs += u64::from(operation == Operation::Sync);
+        self.sends += u64::from(operation == Operation::Send);
+    }
 }
 
 /// When one host has sent requests to a service, in microseconds.

@@ -15,6 +15,8 @@ pub(crate) const LOG: &str = "log";
 pub(super) const BARRIER: &str = "barrier";
 const KIND: &str = "kind";
 const PLACE: &str = "place";
+const DURING: &str = "during";
+const FIRST_START: &str = "first_start";
 const FOLLOWS: &str = "follows";
 const GAP_MIN: &str = "gap_min";
 const GAP_MAX: &str = "gap_max";
@@ -62,6 +64,18 @@ pub const BREAKPOINT: &[Key] = &[
         FOLLOWS,
         Kind::TEXT,
         "For `clock`: the last system call that the thread has made, such as \"epoll_wait\".",
+    ),
+    key(
+        DURING,
+        Kind::TEXT,
+        "Counts a call only while this request of `[visit]` is in flight, such as \"POST /orders/*/pay\", or \"submit\" of `[jobs]`. \
+         `nth` then counts within that request.",
+    ),
+    key(
+        FIRST_START,
+        Kind::BOOL,
+        "Counts the calls that a program makes in the set-up, until it is ready for the first time. Such steps come first in the file, \
+         and the steps that restart their hosts follow them with `after`.",
     ),
     key(
         GAP_MIN,
@@ -204,6 +218,12 @@ pub(crate) struct CallFilter {
     /// As [`file_kind`] gives it. Unlike `file`, it tells a directory from the files in it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) file_kind: Option<String>,
+    /// The request of a built-in client that has to be in flight.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) during: Option<String>,
+    /// Whether it counts the calls of the set-up, before their program is ready.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) first_start: bool,
     /// Bounds on the time since the previous matching call of the same host.
     pub(crate) gap_min: Option<Duration>,
     pub(crate) gap_max: Option<Duration>,
@@ -223,7 +243,7 @@ impl CallFilter {
             PLACE => operation.is_of_exchange() && fields.entry(KIND).is_none(),
             _ => operation != Operation::Log,
         };
-        for entry in [KIND, PLACE, GAP_MIN, GAP_MAX]
+        for entry in [KIND, PLACE, DURING, FIRST_START, GAP_MIN, GAP_MAX]
             .into_iter()
             .filter(|key| !fits(key))
             .filter_map(|key| fields.entry(key))
@@ -246,7 +266,9 @@ impl CallFilter {
                 .help("exchange them");
         }
         let request = request_kind.map(RequestKind::Decoded).or(place.map(RequestKind::Place));
-        Self { request, file_kind, gap_min, gap_max }
+        let during = fields.text(DURING, problems).map(str::to_owned);
+        let first_start = fields.bool(FIRST_START, problems).unwrap_or(false);
+        Self { request, file_kind, during, first_start, gap_min, gap_max }
     }
 }
 
@@ -344,9 +366,14 @@ impl Breakpoint {
         self
     }
 
-    /// Whether it waits for one kind of request or of file.
+    /// Whether it waits for one kind of request or of file, or for a call in one request of a client.
     pub(crate) const fn names_kind(&self) -> bool {
-        self.filter.request.is_some() || self.filter.file_kind.is_some()
+        self.filter.request.is_some() || self.filter.file_kind.is_some() || self.filter.during.is_some()
+    }
+
+    /// Whether a step waits for a call in the set-up.
+    pub(crate) fn is_in_first_start(step: &Step<Trigger>) -> bool {
+        Self::of_step(step).is_some_and(|breakpoint| breakpoint.filter.first_start)
     }
 
     /// The kind of a call that it watches, if it waits for another kind.
@@ -462,6 +489,8 @@ impl Breakpoint {
                 .then_some((operation.key(), object)),
             request,
             filter.file_kind.as_ref().map(|kind| (KIND, Written::text(kind))),
+            filter.during.as_ref().map(|request| (DURING, Written::text(request))),
+            filter.first_start.then(|| (FIRST_START, Written::Atom("true".to_owned()))),
             filter.gap_min.map(|gap| (GAP_MIN, Written::duration(gap))),
             filter.gap_max.map(|gap| (GAP_MAX, Written::duration(gap))),
             (*nth > 1).then(|| ("nth", Written::number(*nth))),
@@ -481,6 +510,8 @@ impl Breakpoint {
                 RequestKind::Decoded(kind) => format!("`{kind}`"),
                 RequestKind::Place(place) => format!("in place {place}"),
             }),
+            DURING => self.filter.during.as_ref().map(|request| format!("`{request}`")),
+            FIRST_START => self.filter.first_start.then(|| "its first start".to_owned()),
             GAP_MIN => self.filter.gap_min.map(say::time),
             GAP_MAX => self.filter.gap_max.map(say::time),
             "file" if self.filter.file_kind.is_some() => self.filter.file_kind.clone(),
@@ -491,7 +522,7 @@ impl Breakpoint {
         };
         say::phrase(
             "{what}[ \"{log}\"][ {barrier}][ {kind}][ number {nth}][ of {file}][ at port {port}][ after {follows}]\
-             [ at least {gap_min} after the last][ at most {gap_max} after the last][ on {on}][ from {from} on]",
+             [ at least {gap_min} after the last][ at most {gap_max} after the last][ on {on}][ during {during}][ in {first_start}][ from {from} on]",
             value,
         )
     }
@@ -500,4 +531,33 @@ impl Breakpoint {
 /// As [`earliest`](super::earliest), where a breakpoint may count from a moment of its own.
 pub(crate) fn earliest_with_breakpoints(steps: &[Step<Trigger>]) -> Vec<Duration> {
     super::steps::earliest_from(steps, |step| Breakpoint::of_step(step)?.from)
+}
+
+/// How many steps at the beginning of a drill fire in its set-up: those with `first_start`, and those that count from them.
+pub(crate) fn count_steps_in_setup(steps: &[Step<Trigger>]) -> usize {
+    steps
+        .iter()
+        .take_while(|step| Breakpoint::is_in_first_start(step) || matches!(step.start, Start::AfterStep(..)))
+        .count()
+}
+
+/// Reports the steps with `first_start` that could never fire.
+pub(super) fn check_first_starts(steps: &[Step<Trigger>], has_setup: bool, problems: &mut Problems) {
+    let in_setup = if has_setup { count_steps_in_setup(steps) } else { 0 };
+
+    for step in steps[in_setup..].iter().filter(|step| Breakpoint::is_in_first_start(step)) {
+        if has_setup {
+            problems
+                .add(
+                    step.span,
+                    "a step with `first_start` fires before the drill begins",
+                    "after a step of the drill",
+                )
+                .help("move it to the top of the steps");
+        } else {
+            problems
+                .add(step.span, "`first_start` needs a set-up phase", "this file has none")
+                .help("remove the key: the first start is a part of this drill");
+        }
+    }
 }

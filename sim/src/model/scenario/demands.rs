@@ -3,7 +3,7 @@
 //! These keys mean the same for every back end.
 
 use super::expects::{EXPECT, IN_FUZZ, IN_FUZZ_CHOICES, InFuzz};
-use super::finding::{FINDING, FindingOptions};
+use super::finding::{Anchors, FINDING, FindingOptions};
 use super::model::Campaign;
 use crate::model::file::{Fields, Key, Kind, Problems, Span, key, need, suggestion};
 use crate::model::verdict;
@@ -40,6 +40,7 @@ pub struct Demands {
     pub(crate) fails: Option<String>,
     pub(crate) campaign: Option<Campaign>,
     pub(crate) finding: Option<FindingOptions>,
+    pub(crate) anchors: Option<Anchors>,
     /// For each expectation, in the order of the file.
     pub(crate) in_fuzz: Vec<InFuzz>,
 }
@@ -79,6 +80,7 @@ impl Demands {
             fails: invariant(top, FAILS.name, problems),
             campaign,
             finding: None,
+            anchors: None,
         }
     }
 }

@@ -3,6 +3,7 @@
 //! Any change of a system moves its timing, so one seed with fixed times would soon miss its bug. A finding is played with several
 //! seeds, and each of them delays the steps by another amount.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use super::resumes::RESUMES;
@@ -169,6 +170,18 @@ impl FindingOptions {
     }
 }
 
+/// How the steps of a drill with `[visit]` or `[jobs]` find their moments.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Anchors {
+    pub(crate) breakpoints: usize,
+    /// The greatest `nth` among them.
+    pub(crate) nth_max: u64,
+    /// Whether it has breakpoints, and each names a request with `during`.
+    pub(crate) is_tied: bool,
+    /// Whether it interrupts a first start, which no delay moves.
+    pub(crate) is_in_setup: bool,
+}
+
 /// A seed of a drill, and how much later its steps come.
 #[derive(Debug, Clone, Copy)]
 #[non_exhaustive]
@@ -177,11 +190,58 @@ pub struct Variant {
     pub seed: u64,
     /// The delay of every step, and of the time limit.
     pub delay: Duration,
+    pub(crate) shift: Shift,
 }
+
+/// Makes breakpoints stop at a neighbour of their call.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Shift {
+    /// How many calls later than their `nth` they stop.
+    pub(crate) calls: i64,
+    /// The position of the only breakpoint that moves. `None` moves all.
+    pub(crate) only: Option<usize>,
+}
+
+impl Shift {
+    /// An edit of a program can add calls to a request, or remove some.
+    const CALLS: [i64; 8] = [0, 1, 2, 3, 4, -1, -2, -3];
+    /// An edit of one request moves only its own breakpoint.
+    const ONLY: [Option<usize>; 4] = [None, Some(0), Some(1), Some(2)];
+    const COUNT: usize = Self::CALLS.len() * Self::ONLY.len();
+
+    /// Number 0 moves nothing.
+    const fn numbered(number: usize) -> Self {
+        Self { calls: Self::CALLS[number % Self::CALLS.len()], only: Self::ONLY[number / Self::CALLS.len()] }
+    }
+}
+
+impl Anchors {
+    /// The numbers of the shifts that give other drills.
+    pub(crate) fn shifts(self) -> impl Iterator<Item = usize> {
+        (0..Shift::COUNT).filter(move |number| {
+            let Shift { calls, only } = Shift::numbered(*number);
+            let has_target = only.map_or(self.breakpoints > 0, |only| self.breakpoints > only.max(1));
+            has_target && calls != 0 && self.nth_max.saturating_add_signed(calls) > 0
+        })
+    }
+}
+
+/// The variants that sweep a finding across a visit have these offsets from its seed, so that `--seed` can play each again.
+const SWEEP_OFFSETS: Range<u64> = 1_000_000..1_000_000 + SWEEP_DELAYS * Shift::COUNT as u64;
+const SWEEP_DELAYS: u64 = 100_000;
+const SWEEP_DELAY_UNIT_MS: u64 = 10;
 
 impl Variant {
     /// The variant that is `offset` seeds after the drill's own.
     pub(crate) fn new(own_seed: u64, offset: u64, jitter: Duration) -> Self {
+        let seed = own_seed.wrapping_add(offset);
+        if SWEEP_OFFSETS.contains(&offset) && !jitter.is_zero() {
+            let position = offset - SWEEP_OFFSETS.start;
+            let delay = Duration::from_millis(position % SWEEP_DELAYS * SWEEP_DELAY_UNIT_MS);
+            let shift = usize::try_from(position / SWEEP_DELAYS).expect("it is the number of a shift");
+            return Self { seed, delay, shift: Shift::numbered(shift) };
+        }
+
         // Multiples of the golden ratio leave no large gap, however many are played. The cube favours short delays, since a test may
         // be over in milliseconds.
         const GOLDEN_RATIO: u64 = 0x9e37_79b9_7f4a_7c15;
@@ -189,7 +249,13 @@ impl Variant {
         let delay_ms = (jitter.as_millis() * fraction.pow(3)) >> 48;
 
         let delay = Duration::from_millis(u64::try_from(delay_ms).unwrap_or_default());
-        Self { seed: own_seed.wrapping_add(offset), delay }
+        Self { seed, delay, shift: Shift::default() }
+    }
+
+    /// The offset of the variant that has about this delay, and the shift with this number.
+    pub(crate) fn sweep_offset(delay: Duration, shift: usize) -> u64 {
+        let units = u64::try_from(delay.as_millis()).unwrap_or(u64::MAX) / SWEEP_DELAY_UNIT_MS;
+        SWEEP_OFFSETS.start + shift as u64 * SWEEP_DELAYS + units.min(SWEEP_DELAYS - 1)
     }
 }
 

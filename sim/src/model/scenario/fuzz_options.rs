@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use firedrill_world::HostIx;
+use serde::{Deserialize, Serialize};
 
 use super::demands::{FINDS, SEEDS, check_invariant};
 use super::known::KnownFailure;
@@ -49,6 +50,12 @@ const KEYS: &[Key] = &[
         "`true` makes a campaign INCOMPLETE if a cell of its table is not judged, or got no drill.",
     ),
     key(
+        "must_judge",
+        Kind::choice(&MustJudge::WORDS),
+        "The cells that a campaign has to judge, or it is INCOMPLETE: none, at least one, or each that got a drill \
+         [default: \"any\" for programs, and \"nothing\" for a test in Rust].",
+    ),
+    key(
         "known",
         Kind::TEXTS,
         "Known failures, which are counted but do not fail the campaign. Each is written as in `fails`, \
@@ -67,7 +74,28 @@ pub struct FuzzOptions {
     pub(crate) aim: Option<bool>,
     pub(crate) age: Option<Duration>,
     pub(crate) requires_judged: bool,
+    pub(crate) must_judge: Option<MustJudge>,
     pub(crate) known: Vec<KnownFailure>,
+}
+
+/// The cells that a campaign has to judge in order to pass.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum MustJudge {
+    #[default]
+    Nothing,
+    Any,
+    /// Each cell that got a drill.
+    Played,
+}
+
+impl MustJudge {
+    const ALL: [Self; 3] = [Self::Nothing, Self::Any, Self::Played];
+    const WORDS: [&str; 3] = ["nothing", "any", "played"];
+
+    pub(crate) fn is_default(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 impl FuzzOptions {
@@ -100,6 +128,7 @@ impl FuzzOptions {
             aim: fields.bool("aim", problems),
             age: fields.duration("age", problems),
             requires_judged: fields.bool("require_judged", problems) == Some(true),
+            must_judge: fields.choice("must_judge", problems).map(|choice| MustJudge::ALL[choice]),
             known,
         }
     }
@@ -123,6 +152,9 @@ impl FuzzOptions {
         }
         if self.requires_judged {
             page.entry("require_judged", &Written::Atom(true.to_string()));
+        }
+        if let Some(must_judge) = self.must_judge {
+            page.entry("must_judge", &Written::text(MustJudge::WORDS[must_judge as usize]));
         }
         if !self.known.is_empty() {
             page.entry("known", &Written::texts(self.known.iter().map(|known| known.text.as_str())));

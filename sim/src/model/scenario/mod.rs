@@ -66,9 +66,10 @@ pub use fault_set::{Classifier, FaultSet};
 pub(crate) use fewer::without_steps;
 #[doc(hidden)]
 pub use finding::Variant;
-pub(crate) use finding::{FindingOptions, JITTER, SEEDS_UNMEASURED};
+pub(crate) use finding::{Anchors, FindingOptions, JITTER, SEEDS_UNMEASURED};
 #[doc(hidden)]
 pub use fuzz_options::FuzzOptions;
+pub(crate) use fuzz_options::MustJudge;
 #[doc(hidden)]
 pub use header::{Header, HeaderScope};
 pub(crate) use hosts::made_up;

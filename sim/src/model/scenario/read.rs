@@ -152,6 +152,7 @@ pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) 
     if words.capabilities.programs {
         let of_steps = steps.iter().filter_map(|step| step.action.args.config("config"));
         stack::refuse_misplaced_setup(config_for.values().chain(of_steps), problems);
+        super::breakpoint::check_first_starts(&steps, scope.stack.has_setup, problems);
     }
     if let Some(sections) = &sections {
         if let Some(faults) = config.get("faults") {
@@ -215,7 +216,9 @@ fn header(top: &Fields<'_>, files: &Files, scope: &Scope<'_>, problems: &mut Pro
     let invariants: Vec<&str> = scope.words.all_invariants().map(|invariant| invariant.name).collect();
     let mut fatal = vec![TIME_GOES_ON.name];
     fatal.extend((!scope.words.capabilities.catches_panics).then_some(NO_PANIC.name));
-    fatal.extend(scope.words.capabilities.programs.then_some(stack::SETUP.name));
+    if scope.words.capabilities.programs {
+        fatal.extend([stack::SETUP.name, stack::FIRST_START.name]);
+    }
 
     let scope = HeaderScope {
         names: scope,

@@ -9,7 +9,7 @@ use super::breakpoint::{Breakpoint, Trigger};
 use super::clients::ClientLoad;
 use super::demands::Demands;
 use super::expects::InFuzz;
-use super::finding::{FindingOptions, Variant};
+use super::finding::{Anchors, FindingOptions, Variant};
 use super::fuzz_options::FuzzOptions;
 use super::model::{Campaign, Expect, Host, Start, Step};
 use super::resumes::Resumes;
@@ -146,6 +146,12 @@ impl DrillSpec {
         self.stack.as_ref().is_some_and(|stack| stack.has_setup)
     }
 
+    /// How many of its steps fire in the set-up.
+    #[doc(hidden)]
+    pub fn steps_in_setup(&self) -> usize {
+        super::breakpoint::count_steps_in_setup(&self.steps)
+    }
+
     /// The values that no output may show.
     #[doc(hidden)]
     pub fn secrets(&self) -> &Secrets {
@@ -158,7 +164,20 @@ impl DrillSpec {
             campaign: self.campaign.clone(),
             in_fuzz: self.in_fuzz.clone(),
             finding: self.finding.clone(),
+            anchors: self.anchors(),
         }
+    }
+
+    fn anchors(&self) -> Option<Anchors> {
+        self.stack.as_ref().filter(|stack| !stack.built_in.is_empty())?;
+
+        let breakpoints: Vec<&Breakpoint> = self.steps.iter().filter_map(Breakpoint::of_step).collect();
+        Some(Anchors {
+            breakpoints: breakpoints.len(),
+            nth_max: breakpoints.iter().map(|point| point.nth).max().unwrap_or_default(),
+            is_tied: !breakpoints.is_empty() && breakpoints.iter().all(|point| point.filter.during.is_some()),
+            is_in_setup: self.steps_in_setup() > 0,
+        })
     }
 
     /// The drill with the seed that is `offset` after `seed`, and with the jitter of a finding.
@@ -167,7 +186,7 @@ impl DrillSpec {
         self.variant(Variant::new(seed, offset, jitter))
     }
 
-    pub(crate) fn variant(&self, Variant { seed, delay }: Variant) -> Self {
+    pub(crate) fn variant(&self, Variant { seed, delay, shift }: Variant) -> Self {
         let mut drill = self.clone().with_seed(seed);
         let postpone = |moment: &mut Duration| *moment = moment.saturating_add(delay);
 
@@ -182,6 +201,15 @@ impl DrillSpec {
             });
         }
         postpone(&mut drill.time_limit);
+
+        let waiting = drill.steps.iter_mut().filter(|step| Breakpoint::of_step(step).is_some());
+        for (position, step) in waiting.enumerate() {
+            if shift.only.is_none_or(|only| only == position) {
+                Breakpoint::edit(step, |point| {
+                    point.nth = point.nth.saturating_add_signed(shift.calls).max(1)
+                });
+            }
+        }
         drill
     }
 

@@ -56,6 +56,8 @@ pub struct Breach<'a> {
     pub site: &'a str,
     /// For a check: the words of the first new error of a service, if there was one.
     pub first_error: Option<&'a str>,
+    /// For a check of a visit or of jobs: the request, and its field or status.
+    pub request: Option<(&'a str, &'a str)>,
     /// Whether the run could not go on. Turning the invariant off does not make up for the rest of the run.
     pub has_ended_run: bool,
     /// Whether the message is such a name, in which every character counts.

@@ -1,4 +1,6 @@
 //! The patterns of `fails` and `known`: `RULE on KIND in FUNCTION: a part of the message [first error: WORDS]`.
+//!
+//! A check of a visit or of jobs has `[request: REQUEST, FIELD OR STATUS]` in place of the first error.
 
 use super::evidence::Breach;
 
@@ -9,6 +11,9 @@ pub(crate) const WILDCARD: &str = "_";
 const FIRST_ERROR: &str = " [first error: ";
 /// In that place, it matches only failures without such an error.
 const NO_ERROR: &str = "none";
+
+/// Begins the part of a pattern that names a request.
+const REQUEST: &str = " [request: ";
 
 const DATES: &str = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec Mon Tue Wed Thu Fri Sat Sun";
 
@@ -22,15 +27,36 @@ pub(crate) fn add_first_error(identity: &str, error: &str) -> String {
     format!("{identity}{FIRST_ERROR}{error}]")
 }
 
-/// The pattern that matches an identity, and no failure of the same check with another first error.
+/// A pattern without its request, and that request with its symptom.
+pub(crate) fn split_request(pattern: &str) -> (&str, Option<&str>) {
+    let parts = pattern.strip_suffix(']').and_then(|pattern| pattern.split_once(REQUEST));
+    parts.map_or((pattern, None), |(rest, request)| (rest, Some(request)))
+}
+
+pub(crate) fn add_request(identity: &str, label: &str, symptom: &str) -> String {
+    format!("{identity}{REQUEST}{label}, {symptom}]")
+}
+
+/// An entry of `known` with a request, as [`split_request`] gives it, in place of its first error.
+pub(crate) fn narrowed(entry: &str, request: &str) -> String {
+    let (rest, _) = split_first_error(entry);
+    let separator = if rest.contains(':') { "" } else { ":" };
+    format!("{rest}{separator}{REQUEST}{request}]")
+}
+
+/// The pattern that matches an identity, and no failure of the same check with another request or another first error.
 pub(crate) fn with_first_error(identity: &str) -> String {
+    if split_request(identity).1.is_some() {
+        return identity.to_owned();
+    }
+
     let (rest, error) = split_first_error(identity);
     add_first_error(rest, error.unwrap_or(NO_ERROR))
 }
 
 /// The rule, the kind of node and the message of a pattern or an identity.
 pub(crate) fn parts(pattern: &str) -> (&str, &str, &str) {
-    let (pattern, _) = split_first_error(pattern);
+    let (pattern, _) = split_first_error(split_request(pattern).0);
     let (head, message) = pattern.split_once(':').unwrap_or((pattern, ""));
     let head = head.split_once(" in ").map_or(head, |(before, _)| before);
     let (rule, kind) = head.split_once(" on ").unwrap_or((head, ""));
@@ -72,6 +98,15 @@ pub(super) fn matches(pattern: &str, breach: &Breach<'_>, hosts: &[&str]) -> boo
 
     let has_error = |error: &str| breach.first_error.map_or(error == NO_ERROR, |own| own.contains(error));
     if !split_first_error(pattern).1.is_none_or(has_error) {
+        return false;
+    }
+
+    let has_request = |wanted: &str| {
+        breach
+            .request
+            .is_some_and(|(label, symptom)| wanted == label || wanted == format!("{label}, {symptom}"))
+    };
+    if !split_request(pattern).1.is_none_or(has_request) {
         return false;
     }
 

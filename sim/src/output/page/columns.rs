@@ -11,6 +11,7 @@ use crate::analysis::backend::RunSummary;
 use crate::model::ordering::Gather;
 use crate::model::outcome::Violation;
 use crate::model::record::BrokenRule;
+use crate::model::record::ShownExchange;
 use crate::model::record::legend::Shown;
 use crate::model::record::trace::{Band, Chart as Numbers, Fate, Message, Span, Trace};
 
@@ -34,6 +35,8 @@ pub(super) struct Data<'a> {
     violation: Option<Violation>,
     /// The violation in one sentence.
     headline: Option<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    exchanges: Vec<ShownExchange>,
     /// What the numbers of `marks` and `beliefs` stand for.
     texts: Vec<String>,
     /// Where frames are complete; everywhere when empty.
@@ -202,6 +205,7 @@ impl<'a> Data<'a> {
                 .collect(),
             violation: run.violation.as_ref().map(Violation::from),
             headline: run.violation.as_ref().map(BrokenRule::headline),
+            exchanges: run.violation.iter().flat_map(BrokenRule::exchanges).cloned().collect(),
             texts: texts.all,
             complete: &thinned.windows,
             left_out: LeftOut { messages: thinned.messages - trace.messages.len(), marks: thinned.marks },

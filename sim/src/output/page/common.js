@@ -57,6 +57,14 @@ function size(bytes) {
   return `${(bytes / 1e9).toFixed(1)} GB`;
 }
 
+/** The writes and the read that a check of a visit has compared, with their answers. */
+function exchangeList(exchanges) {
+  if (!exchanges?.length) return null;
+
+  const rows = ({ role, request, answer }) => [make("dt", {}, role), make("dd", {}, request), make("dt", {}, "answer"), make("dd", {}, answer)];
+  return make("dl", { class: "exchanges" }, exchanges.flatMap(rows));
+}
+
 /** A failure: the first clause of its headline as a heading, and the circumstances below it. */
 function statement(headline) {
   // A semicolon in a quoted command or message does not end the clause.

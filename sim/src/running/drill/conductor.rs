@@ -136,6 +136,27 @@ impl<'s, L: Levers, T> Conductor<'s, L, T> {
     /// Puts on the agenda what the file gives a time for.
     pub fn begin(&mut self) {
         self.begin_steps(0);
+        self.begin_expectations();
+    }
+
+    /// Its script so far had only the steps of the set-up, with which `script` begins. Time counts from zero again.
+    pub(super) fn begin_after_setup(&mut self, script: Script<'s, L::Event, L::Fact, T>) {
+        let in_setup = self.script.steps.len();
+        self.end_drill();
+        self.agenda = Agenda::new();
+        self.firings.iter_mut().for_each(|(_, at, _)| *at = Instant::ZERO);
+
+        self.adopt(script, in_setup, None);
+        let first = StepIx(in_setup);
+        let is_waiting =
+            self.script.steps.get(in_setup).is_some_and(|step| matches!(step.start, Start::AfterEvent(..)));
+        if is_waiting && !self.levers.waits_alone(first) {
+            self.levers.arm(first);
+        }
+        self.begin_expectations();
+    }
+
+    fn begin_expectations(&mut self) {
         for (ix, expect) in self.script.expects.iter().enumerate() {
             match expect.from {
                 None => self.open(ix, Instant::ZERO),

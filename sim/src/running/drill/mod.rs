@@ -16,6 +16,7 @@ mod conductor;
 mod driver;
 mod events;
 mod expect;
+mod first_start;
 mod hold;
 mod levers;
 mod nodes;

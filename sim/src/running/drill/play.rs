@@ -12,6 +12,7 @@ use firedrill_world::{HostIx, Instant, Seed};
 use super::aftermath::after_the_drill;
 use super::branch::Branch;
 use super::conductor::{Conductor, Script};
+use super::first_start::set_up_with_faults;
 use super::levers::{Levers, Run};
 use super::options::{Options, Phases};
 use super::settings::Settings;
@@ -185,12 +186,23 @@ impl<'s, S: System> Playing<'s, S> {
             if let Purpose::Look(inspector) = purpose {
                 cluster.hold.inspector = Some(inspector);
             }
-            let set_up = cluster.set_up();
-            let mut conductor =
-                Conductor::with_triggers(Script::of(scenario, DISK), &seed.fork("drill"), cluster)
-                    .branching(options.branch);
+            let script = Script::of(scenario, DISK);
+            let drill_seed = seed.fork("drill");
+
+            let (mut conductor, set_up) = if scenario.steps_in_setup() == 0 {
+                let set_up = cluster.set_up();
+                let mut conductor =
+                    Conductor::with_triggers(script, &drill_seed, cluster).branching(options.branch);
+                if set_up.is_continue() {
+                    conductor.begin();
+                }
+                (conductor, set_up)
+            } else {
+                let (conductor, set_up) =
+                    set_up_with_faults(script, scenario.steps_in_setup(), &drill_seed, cluster);
+                (conductor.branching(options.branch), set_up)
+            };
             if set_up.is_continue() {
-                conductor.begin();
                 conductor.levers.admit_clients(&mut conductor.agenda);
             }
             (conductor, set_up)

@@ -59,6 +59,7 @@ mod work;
 use self::at_boot::AtBoot;
 pub(super) use self::record::record;
 pub(super) use self::resumption::Outage;
+pub(super) use self::stack::ADVANCE_EVERY;
 
 /// A good disk. A write takes longer than a message, as on most machines, so a process can die after one and before the other.
 pub(super) const DISK: DiskHealth = DiskHealth::Answers(Duration::from_millis(10));
@@ -410,7 +411,9 @@ impl<'s, S: System> Simulated<'s, S> {
         self.made.extend(calls.into_iter().map(|call| Call { at_us: now.as_micros(), ..call }));
         for (step, host, call) in hits {
             let Start::AfterEvent(_, delay) = self.scenario.steps[step.0].start else { continue };
-            if now.after(delay) >= Instant::ZERO.after(self.scenario.end_of_breakpoints()) {
+            if now.after(delay) >= Instant::ZERO.after(self.scenario.end_of_breakpoints())
+                && !self.is_in_setup()
+            {
                 continue;
             }
             call.into_iter()

@@ -142,6 +142,7 @@ pub(crate) fn first_influence(scenario: &DrillSpec, common: usize) -> Option<Dur
     let moments = earliest_with_breakpoints(&scenario.steps);
     let influence = |(ix, step): (usize, &Step<Trigger>)| match step.start {
         _ if step.action.reconfigures() || step.action.is("replay_frames") => None,
+        _ if Breakpoint::is_in_first_start(step) => None,
         Start::At(at) => Some(at),
         Start::AfterStep(before, _) => Some(moments[before.0]),
         Start::AfterEvent(..) => {

@@ -1,14 +1,26 @@
 //! What each host does while clients are at work, and in which rhythm, as the [survey](super::survey) saw it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use firedrill_world::HostIx;
 
 use super::gaps::Gap;
-use crate::model::record::Call;
-use crate::model::scenario::{Operation, RequestKind};
+use crate::model::record::{Call, Learned};
+use crate::model::scenario::{CallFilter, Operation, RequestKind};
+
+/// A write that makes more calls of one kind probably makes them in a loop.
+const STEPS_OF_KIND_MAX: u64 = 6;
+
+/// One call among those of its kind that a write of a visit causes.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct WriteStep {
+    /// The label of the write.
+    pub(super) request: String,
+    /// The first is number 1.
+    pub(super) nth: u64,
+}
 
 /// A kind of call that one host makes repeatedly.
 #[derive(Debug, Clone)]
@@ -21,6 +33,8 @@ pub(super) struct Routine {
     pub(super) peer: Option<HostIx>,
     /// For those, the kind of the request. `None` stands for all kinds.
     pub(super) request: Option<RequestKind>,
+    /// `None` stands for any moment.
+    pub(super) during: Option<WriteStep>,
     pub(super) count: u64,
     /// The time from one burst of these calls to the next.
     pub(super) period: Duration,
@@ -38,6 +52,8 @@ pub(super) struct Activity {
     pub(super) routines: Vec<Routine>,
     /// Those of requests and replies, once for each kind and once for all kinds together.
     pub(super) exchanges: Vec<Routine>,
+    /// See [`replies_in_writes`].
+    pub(super) replies_in_writes: Vec<Routine>,
     /// Those of repeated clock readings.
     pub(super) readings: Vec<Routine>,
     /// The first and last request of the work, if that leaves much of the drill idle.
@@ -126,7 +142,60 @@ impl Activity {
     }
 }
 
+/// The kinds of reply that a visit gets in several places, such as that to `COMMIT`, once for each such place in a write.
+///
+/// A kind that reads get too changes nothing, unless it ends the work of the write.
+pub(super) fn replies_in_writes(calls: &[Call], learned: Option<&Learned>) -> Vec<Routine> {
+    let Some(learned) = learned else { return Vec::new() };
+    let is_write =
+        |label: &str| learned.requests.iter().any(|request| request.is_write && request.label == label);
+
+    let mut moments: BTreeMap<Likeness<'_>, BTreeMap<WriteStep, Vec<u64>>> = BTreeMap::new();
+    let mut counts = BTreeMap::new();
+    let mut last_of_host = BTreeMap::new();
+    for call in calls.iter().filter(|call| call.operation == Operation::Reply) {
+        let (Some(request), Some((peer, kind @ RequestKind::Decoded(_)))) = (&call.during, &call.exchange)
+        else {
+            continue;
+        };
+        let likeness = Likeness {
+            host: call.host,
+            operation: call.operation,
+            object: &call.object,
+            peer: Some(*peer),
+            request: Some(kind),
+        };
+
+        let count = counts.entry((request.number, likeness)).or_insert(0);
+        *count += 1;
+
+        let step = WriteStep { request: request.label.clone(), nth: *count };
+        moments.entry(likeness).or_default().entry(step).or_default().push(call.at_us);
+        last_of_host.insert((request.number, call.host), (request.label.as_str(), likeness));
+    }
+    let endings: BTreeSet<_> = last_of_host.into_values().collect();
+
+    let mut routines = Vec::new();
+    for (likeness, by_step) in moments.iter().filter(|(_, by_step)| by_step.len() > 1) {
+        let is_only_of_writes = by_step.keys().all(|step| is_write(&step.request));
+
+        for (step, seen) in by_step.iter().filter(|(step, _)| step.nth <= STEPS_OF_KIND_MAX) {
+            let may_change_data = is_only_of_writes || endings.contains(&(&*step.request, *likeness));
+            if is_write(&step.request) && may_change_data && seen.len() > 1 {
+                routines.push(Routine { during: Some(step.clone()), ..Routine::new(*likeness, seen, &[]) });
+            }
+        }
+    }
+    routines
+}
+
 impl Routine {
+    /// What a breakpoint at one of its calls has to demand.
+    pub(super) fn filter(&self) -> CallFilter {
+        let during = self.during.as_ref().map(|step| step.request.clone());
+        CallFilter { request: self.request.clone(), during, ..CallFilter::default() }
+    }
+
     /// `seen` are the moments of its calls, and `answered` those of the answers on its port.
     fn new(
         Likeness { host, operation, object, peer, request }: Likeness<'_>,
@@ -144,6 +213,7 @@ impl Routine {
             object: object.to_owned(),
             peer: peer.map(HostIx),
             request: request.cloned(),
+            during: None,
             count: seen.len() as u64,
             period: Duration::from_micros(period_us),
             burst: seen.len().div_ceil(bursts) as u64,

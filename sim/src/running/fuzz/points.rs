@@ -15,7 +15,7 @@ use super::situations::Concern;
 use super::survey::Survey;
 use crate::model::ordering::OrderByKey;
 use crate::model::scenario::stack::Stack;
-use crate::model::scenario::{Breakpoint, CallFilter, DrillSpec, Operation, RequestKind};
+use crate::model::scenario::{Breakpoint, DrillSpec, Operation, RequestKind};
 use crate::model::text::say;
 
 /// A place that was seen less often may be a chance match of random bytes.
@@ -50,8 +50,8 @@ impl<'a> WorkPoint<'a> {
         let breakpoint = Breakpoint {
             operation: routine.operation,
             object: routine.object.clone(),
-            filter: CallFilter { request: routine.request.clone(), ..CallFilter::default() },
-            nth: 1,
+            filter: routine.filter(),
+            nth: routine.during.as_ref().map_or(1, |step| step.nth),
             from: None,
             on: vec![routine.host.0],
         };
@@ -110,8 +110,13 @@ impl<'a> Work<'a, '_> {
     fn distinct(self, routines: impl Iterator<Item = &'a Routine>) -> Vec<WorkPoint<'a>> {
         let mut busiest: BTreeMap<_, &'a Routine> = BTreeMap::new();
         for routine in routines {
-            let likeness =
-                (self.service_of(routine.host), routine.operation, &routine.object, &routine.request);
+            let likeness = (
+                self.service_of(routine.host),
+                routine.operation,
+                &routine.object,
+                &routine.request,
+                &routine.during,
+            );
             let known = busiest.entry(likeness).or_insert(routine);
             if routine.count > known.count {
                 *known = routine;
@@ -167,6 +172,9 @@ impl<'a> Work<'a, '_> {
     fn replies(self) -> Vec<WorkPoint<'a>> {
         let mut points =
             self.kinds(|routine| routine.operation == Operation::Reply && self.hosts.contains(&routine.host));
+
+        let in_writes = self.own(&self.activity().replies_in_writes);
+        points.extend(self.distinct(in_writes.filter(|routine| !self.is_among_replicas(routine))));
 
         // The requests of the built-in clients are no exchanges. During a sync, their replies are still to come.
         if points.iter().all(|point| self.is_among_replicas(point.routine)) {

@@ -12,6 +12,7 @@ use super::situations::{Concern, Condition, Course, PROCEDURE, Replicas, SITUATI
 use super::survey::{Phase, Survey};
 use crate::model::file::Value;
 use crate::model::ordering::OrderByKey;
+use crate::model::record::FirstStart;
 use crate::model::scenario::stack::{Procedure, Section, Service};
 use crate::model::scenario::{Dialect, DrillSpec, FuzzOptions, Operation, Purpose, ServiceCall, Verb};
 
@@ -226,7 +227,15 @@ impl<'a> Rota<'a> {
             return None;
         }
 
-        let mut verbs = situation.verbs.iter().filter_map(|name| self.words.verb(name));
+        // A database keeps the locks of a caller that has lost power for hours, whatever the caller's migrations are like.
+        let mut names = situation.verbs.to_vec();
+        if situation.course == Course::FirstStart
+            && group.service.is_some_and(|service| self.first_start(service).sends > 0)
+        {
+            names.sort_by_key(|name| *name == "kill");
+        }
+
+        let mut verbs = names.iter().filter_map(|name| self.words.verb(name));
         let allowed = verbs.clone().find(|verb| !self.targets(situation, verb, group).is_empty());
         let verb = allowed.or_else(|| verbs.next())?;
         let hosts = self.targets(situation, verb, group);
@@ -438,11 +447,22 @@ impl<'a> Rota<'a> {
             Condition::Replicated => {
                 hosts.len() > 1 && service.is_some_and(|service| service.section == Section::Service)
             }
-            Condition::BootsInDrill => !self.like.has_setup(),
+            Condition::HasFirstStart if self.like.has_setup() => {
+                !is_dependency
+                    && service.is_some_and(|service| self.first_start(service) != FirstStart::default())
+            }
+            Condition::HasFirstStart => true,
             Condition::HasClientPrograms => {
                 stack.is_some_and(|stack| stack.client_programs().next().is_some())
             }
         }
+    }
+
+    /// What a service does before it is first ready. Only a built-in client notices whatever a broken migration leaves behind.
+    fn first_start(self, service: &Service) -> FirstStart {
+        let is_judged = self.like.stack.as_ref().is_some_and(|stack| !stack.built_in.is_empty());
+        let work = self.survey.filter(|_| is_judged).and_then(|survey| survey.work_of(&service.name));
+        work.map(|work| work.first_start).unwrap_or_default()
     }
 
     /// A client that lists its own `faults` gets no others.

@@ -82,8 +82,8 @@ pub(super) enum Condition {
     /// `survives` names this fault.
     Survives(&'static str),
     Replicated,
-    /// The drill begins while it boots.
-    BootsInDrill,
+    /// The drill begins while it boots, or it changes stored data when it first starts in the set-up.
+    HasFirstStart,
     /// Client programs make the load, so it can be suspended.
     HasClientPrograms,
 }
@@ -261,7 +261,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
         about: "The machine goes down during its first start, and again during the next.",
         on_turmoil: Some(TestFault::Crash),
         verbs: &["kill", "crash"],
-        conditions: &[Condition::BootsInDrill],
+        conditions: &[Condition::HasFirstStart],
         strikes: 1,
         course: Course::FirstStart,
         ..USUAL

@@ -16,6 +16,7 @@ use super::survey::Phase;
 use super::timing::Slot;
 use crate::model::file::Table;
 use crate::model::ordering::OrderByKey;
+use crate::model::record::FirstStart;
 use crate::model::scenario::{
     Action, Breakpoint, CallFilter, Operation, Start, Step, StepIx, Target, Trigger, Value,
 };
@@ -23,6 +24,8 @@ use crate::model::scenario::{
 const MILLISECOND: Duration = Duration::from_millis(1);
 /// A supervisor restarts a program after a second, and a step that waits for its recovery has to be armed before that.
 const BEFORE_SUPERVISOR: Duration = Duration::from_millis(900);
+/// How many starts in a row a drill interrupts in its set-up.
+const INTERRUPTED_STARTS: u64 = 8;
 /// The number of messages in which a client usually authenticates and subscribes.
 const HANDSHAKE_MESSAGES: u64 = 4;
 /// During a long silence, clients work for a moment at these intervals. Pools notice a dead connection only when they use it.
@@ -83,6 +86,7 @@ impl<'a> Aim<'a> {
                 Course::AtWork | Course::AgainInRecovery | Course::ThenPowerLoss | Course::DuringStart => {
                     self.during_work(&mut strike, pair, slot, round)
                 }
+                Course::FirstStart if self.drill.has_setup() => self.in_setup(&mut strike, pair),
                 Course::FirstStart => self.during_first_start(&mut strike, pair, slot),
                 Course::RequestInFlight | Course::ReplyInFlight => self.lose_message(&mut strike, pair, slot),
                 Course::AgainInHandshake => self.break_reconnect(&mut strike, pair, slot),
@@ -255,6 +259,36 @@ impl<'a> Aim<'a> {
         let lasts = slot.lasts.min(BEFORE_SUPERVISOR);
         self.fault(strike, pair, start, Target::Hosts(vec![host]), lasts);
         self.during_recovery(strike, pair, &[host], lasts);
+    }
+
+    /// Each such drill costs a set-up of its own, so it interrupts several starts.
+    fn in_setup(&mut self, strike: &mut Strike, pair: &Pair) {
+        let work = self.survey.work_of(&pair.service).expect("only a survey gives this situation a turn");
+        let FirstStart { syncs, sends } = work.first_start;
+        let (operation, count) = if self.draw.between((1, syncs + sends)) <= syncs {
+            (Operation::Sync, syncs)
+        } else {
+            (Operation::Send, sends)
+        };
+
+        // A start repeats whatever the last one had not committed, so each may run longer than the last. Together they get through the work.
+        let stride = count.div_ceil(INTERRUPTED_STARTS * (INTERRUPTED_STARTS + 1) / 2);
+
+        for interruption in 0..INTERRUPTED_STARTS {
+            let breakpoint = Breakpoint {
+                operation,
+                object: String::new(),
+                filter: CallFilter { first_start: true, ..CallFilter::default() },
+                nth: self
+                    .draw
+                    .between((interruption * stride + 1, (interruption + 1) * stride + 1))
+                    .min(count),
+                from: (interruption == 0).then_some(Duration::ZERO),
+                on: vec![pair.hosts[0].0],
+            };
+            let start = Start::AfterEvent(Trigger::Breakpoint(breakpoint), Duration::ZERO);
+            self.fault(strike, pair, start, Target::Hosts(vec![pair.hosts[0]]), BEFORE_SUPERVISOR);
+        }
     }
 
     fn lose_message(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot<'a>) {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use firedrill_world::{HostIx, micros};
 use serde::{Deserialize, Serialize};
 
-use super::activity::{Activity, Routine};
+use super::activity::{Activity, Routine, replies_in_writes};
 use super::draw::{at, calm_ms};
 use super::settings::clients;
 use super::stack::offered;
@@ -167,11 +167,13 @@ impl Survey {
                 object: shape(call),
                 site: String::new(),
                 exchange: call.exchange.clone(),
+                during: call.during.clone(),
                 ..*call
             })
             .collect();
         let in_service_us = booted_us..=limit_us.saturating_sub(1);
-        let activity = Activity::of(&calls, &clients(like), in_service_us.clone());
+        let mut activity = Activity::of(&calls, &clients(like), in_service_us.clone());
+        activity.replies_in_writes = replies_in_writes(&calls, record.basis.learned.as_deref());
 
         let mut short_activities = Vec::new();
         for service in like.stack.iter().flat_map(|stack| &stack.services) {
@@ -402,6 +404,7 @@ mod tests {
             object: path.to_owned(),
             exchange: None,
             site: String::new(),
+            during: None,
         };
         assert_eq!(shape(&call("db-1.data/member/wal/00af-0001.wal")), "wal/*-*.wal");
         assert_eq!(shape(&call("journal")), "journal");

@@ -10,7 +10,7 @@ use super::points::{Work, WorkPoint};
 use super::rota::Pair;
 use super::situations::{Concern, Length, Situation};
 use super::timed::millis;
-use crate::model::scenario::{Breakpoint, CallFilter, Operation, Start, Trigger};
+use crate::model::scenario::{Breakpoint, Operation, Start, Trigger};
 
 /// Leases, locks and request timeouts mostly last up to 30 s or up to a minute.
 const LONG_MS: [(u64, u64); 2] = [(35_000, 45_000), (62_000, 70_000)];
@@ -222,8 +222,8 @@ impl<'a> Aim<'a> {
         let breakpoint = Breakpoint {
             operation: routine.operation,
             object: routine.object.clone(),
-            filter: CallFilter { request: routine.request.clone(), ..CallFilter::default() },
-            nth,
+            filter: routine.filter(),
+            nth: routine.during.as_ref().map_or(nth, |step| step.nth),
             from: Some(from),
             on,
         };

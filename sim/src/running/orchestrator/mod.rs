@@ -85,6 +85,10 @@ pub enum Observation {
     Prevented(&'static str, String, Cause),
     /// Something about this invariant looks wrong, and is no evidence against the system.
     Warning(&'static str, String),
+    /// The program of this host has begun its first start.
+    FirstStartBegun(HostIx),
+    /// It has got ready.
+    FirstStartOver(HostIx),
     /// The recorded visit has been learned.
     Learned(Learned),
     /// The driver has a reply.

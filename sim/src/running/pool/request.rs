@@ -51,7 +51,8 @@ impl RunRequest {
     /// A run without details, which may share its set-up, and the time in which it ages.
     pub(crate) fn new(scenario: DrillSpec) -> Self {
         let shared = scenario.shared_until.and_then(|until| Some(until.min(first_influence(&scenario, 0)?)));
-        Self { scenario, options: Options::default(), reuse: shared.map_or(Reuse::SETUP, Reuse::Snapshot) }
+        let request = Self { scenario, options: Options::default(), reuse: Reuse::Nothing };
+        request.reusing(shared.map_or(Reuse::SETUP, Reuse::Snapshot))
     }
 
     pub(crate) fn with(self, options: Options) -> Self {
@@ -59,6 +60,8 @@ impl RunRequest {
     }
 
     pub(crate) fn reusing(self, reuse: Reuse) -> Self {
+        let has_own_setup = self.scenario.steps_in_setup() > 0;
+        let reuse = if has_own_setup && reuse != Reuse::Nothing { Reuse::Record } else { reuse };
         Self { reuse, ..self }
     }
 

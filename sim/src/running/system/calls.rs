@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use firedrill_world::{HostIx, Instant};
 
-use crate::model::record::Call;
+use crate::model::record::{Call, FirstStart, InFlight};
 use crate::model::scenario::{Breakpoint, Operation, RequestKind, StepIx};
 use crate::model::text::Secrets;
 
@@ -37,6 +37,12 @@ struct State {
     hits: Vec<Hit>,
     /// For each step that waits for a kind of request or file, the other kinds that have come.
     other_kinds: BTreeMap<StepIx, BTreeSet<String>>,
+    /// The request of each built-in client that waits for an answer, and how many there have been.
+    in_flight: BTreeMap<HostIx, InFlight>,
+    requests: u64,
+    /// The hosts whose programs are in their first start.
+    starting: BTreeSet<HostIx>,
+    first_starts: BTreeMap<HostIx, FirstStart>,
 }
 
 /// A breakpoint that was hit, with the call in words. The story has a line of a log already.
@@ -60,7 +66,7 @@ impl Calls {
         let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         state.keeps_calls = keeps_calls;
         state.calls.clear();
-        self.is_on.store(keeps_calls || !state.armed.is_empty() || !state.hits.is_empty(), Ordering::Relaxed);
+        self.is_on.store(state.is_needed(), Ordering::Relaxed);
     }
 
     fn state(&self) -> Option<MutexGuard<'_, State>> {
@@ -85,6 +91,22 @@ impl Calls {
                 last_seen: BTreeMap::new(),
             });
         }
+    }
+
+    /// While a host is starting, its syncs and sends are counted.
+    pub(crate) fn set_starting(&self, host: HostIx, is_starting: bool) {
+        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        if is_starting {
+            state.starting.insert(host);
+        } else {
+            state.starting.remove(&host);
+        }
+        self.is_on.store(state.is_needed(), Ordering::Relaxed);
+    }
+
+    pub(crate) fn first_start(&self, host: HostIx) -> FirstStart {
+        let state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        state.first_starts.get(&host).copied().unwrap_or_default()
     }
 
     pub(crate) fn disarm(&self, first: StepIx) {
@@ -121,6 +143,10 @@ impl Calls {
 }
 
 impl State {
+    fn is_needed(&self) -> bool {
+        self.keeps_calls || !self.armed.is_empty() || !self.hits.is_empty() || !self.starting.is_empty()
+    }
+
     /// Returns whether a breakpoint is hit. `describe` gives the call in words.
     fn count(
         &mut self,
@@ -151,11 +177,21 @@ impl State {
     }
 
     /// Counts a call, and keeps it if the run does. Returns whether a breakpoint is hit.
-    fn note(&mut self, now: Instant, call: Call, site: impl FnOnce() -> String) -> bool {
+    fn note(&mut self, now: Instant, mut call: Call, site: impl FnOnce() -> String) -> bool {
+        if self.in_flight.len() == 1 {
+            call.during = self.in_flight.values().next().cloned();
+        }
+
+        let is_starting = self.starting.contains(&HostIx(call.host));
+        if is_starting {
+            self.first_starts.entry(HostIx(call.host)).or_default().count(call.operation);
+        }
+
         let request = call.exchange.as_ref().map(|(_, request)| request);
         let matches = |breakpoint: &Breakpoint| {
-            let wanted = breakpoint.filter.request.as_ref();
-            breakpoint.matches(&call.object) && wanted.is_none_or(|wanted| Some(wanted) == request)
+            call.fits(breakpoint)
+                && (is_starting || !breakpoint.filter.first_start)
+                && breakpoint.filter.during.as_ref().is_none_or(|label| call.is_during(label))
         };
         let describe = || Some(call.operation.done(&call.object, request));
         let is_hit = self.count(HostIx(call.host), call.operation, now, describe, matches);
@@ -169,11 +205,18 @@ impl State {
 
     fn note_other_kinds(&mut self, call: &Call) {
         for Armed { step, breakpoint, counts, .. } in &self.armed {
-            if *counts
-                && breakpoint.watches(HostIx(call.host), call.operation)
-                && let Some(kind) =
-                    breakpoint.other_kind(&call.object, call.exchange.as_ref().map(|(_, request)| request))
-            {
+            if !*counts || !breakpoint.watches(HostIx(call.host), call.operation) {
+                continue;
+            }
+
+            let other = match (&breakpoint.filter.during, &call.during) {
+                (Some(wanted), Some(request)) if *wanted != request.label => {
+                    call.fits(breakpoint).then(|| format!("the same during {}", request.label))
+                }
+                (Some(_), None) => None,
+                _ => breakpoint.other_kind(&call.object, call.exchange.as_ref().map(|(_, request)| request)),
+            };
+            if let Some(kind) = other {
                 let kinds = self.other_kinds.entry(*step).or_default();
                 if kinds.len() < OTHER_KINDS_MAX {
                     kinds.insert(kind);
@@ -209,7 +252,29 @@ impl CallWatch {
     /// Whether such a call has to be [reported](Self::report).
     pub fn wants(&self, operation: Operation) -> bool {
         let watches = |breakpoint: &Breakpoint| breakpoint.watches(self.host, operation);
-        self.calls.state().is_some_and(|state| state.keeps_calls || state.counting().any(watches))
+        self.calls.state().is_some_and(|state| {
+            let is_counted =
+                FirstStart::OPERATIONS.contains(&operation) && state.starting.contains(&self.host);
+            state.keeps_calls || is_counted || state.counting().any(watches)
+        })
+    }
+
+    /// The built-in client of this node has sent a request with this label, or is done with its request.
+    #[doc(hidden)]
+    pub fn note_request_in_flight(&self, label: Option<String>) {
+        // A breakpoint may be armed in the middle of the request.
+        let mut state = self.calls.state.lock().unwrap_or_else(PoisonError::into_inner);
+        let Some(label) = label else {
+            state.in_flight.remove(&self.host);
+            return;
+        };
+
+        state.requests += 1;
+        let request = InFlight { label: state.secrets.mask(&label).into_owned(), number: state.requests };
+        state.in_flight.insert(self.host, request);
+        for armed in state.armed.iter_mut().filter(|armed| armed.breakpoint.filter.during.is_some()) {
+            armed.seen = 0;
+        }
     }
 
     /// The steps whose breakpoints this node has hit since the conductor looked last.
@@ -239,8 +304,15 @@ impl CallWatch {
         object: String,
         site: impl FnOnce() -> String,
     ) -> bool {
-        let call =
-            Call { at_us: 0, host: self.host.0, operation, object, exchange: None, site: String::new() };
+        let call = Call {
+            at_us: 0,
+            host: self.host.0,
+            operation,
+            object,
+            exchange: None,
+            site: String::new(),
+            during: None,
+        };
         self.calls.state().is_some_and(|mut state| state.note(now, call, site))
     }
 
@@ -270,6 +342,7 @@ impl CallWatch {
             object: port.to_string(),
             exchange,
             site: String::new(),
+            during: None,
         };
         state.note(now, call, String::new)
     }

@@ -59,17 +59,17 @@ impl Capture {
         }
     }
 
-    /// The answered requests, in the order in which they were sent.
+    /// The requests, in the order in which they were sent.
     pub(super) fn finish(self) -> Vec<Captured> {
         let mut all = Vec::new();
         for Streams { port, sent, received, order } in self.connections.into_values() {
             let mut sent_bytes = 0;
             let mut received_bytes = 0;
 
-            while let Some((request, request_length)) = Request::parse(&sent[sent_bytes..])
-                && let Some((response, response_length)) =
-                    Response::parse(&received[received_bytes..], request.method == "HEAD", true)
-            {
+            while let Some((request, request_length)) = Request::parse(&sent[sent_bytes..]) {
+                let answer = Response::parse(&received[received_bytes..], request.method == "HEAD", true);
+                let (response, response_length) = answer.unwrap_or_default();
+
                 let position = order.range(..=sent_bytes).next_back().map(|(_, position)| *position);
                 all.push((position, Captured { port, request, response }));
                 sent_bytes += request_length;

@@ -38,6 +38,13 @@ struct Sleep {
     yields_to_end: bool,
 }
 
+/// Tells the breakpoints of all hosts which request is in flight.
+fn note_request(kernel: &Kernel, label: Option<String>) {
+    if let Some(watch) = &kernel.breakpoints.watch {
+        watch.note_request_in_flight(label);
+    }
+}
+
 impl Agent {
     pub(crate) fn new(workload: Workload) -> Self {
         let io = Io::default();
@@ -114,6 +121,8 @@ impl Agent {
     }
 
     fn connect(&mut self, outgoing: Outgoing, kernel: &mut Kernel, now: Instant) {
+        note_request(kernel, outgoing.label.clone());
+
         let hosts = &kernel.net.hosts;
         let replicas = hosts.replicas_of(&outgoing.service);
         assert!(!replicas.is_empty(), "the scenario has checked the name of the service");
@@ -129,11 +138,13 @@ impl Agent {
     }
 
     fn advance_connections(&mut self, kernel: &mut Kernel, now: Instant) {
-        let net = &mut kernel.net;
-        let before = net.outgoing.len();
+        let before = kernel.net.outgoing.len();
 
         for connection in &mut self.connections {
-            let Some(result) = connection.advance(now, &mut net.outgoing) else { continue };
+            let Some(result) = connection.advance(now, &mut kernel.net.outgoing) else { continue };
+            note_request(kernel, None);
+
+            let net = &mut kernel.net;
             if result.is_err() {
                 let server = net.host_at(connection.server.ip());
                 net.traffic.extend(server.map(Traffic::Failed));
@@ -141,7 +152,7 @@ impl Agent {
             self.io.mailbox().completion = Some(Completion::Answered(result));
         }
 
-        net.outgoing[before..].iter().for_each(capture);
+        kernel.net.outgoing[before..].iter().for_each(capture);
         self.connections.retain(|connection| !connection.is_over());
     }
 }

@@ -26,6 +26,11 @@ impl Host {
         self.kernel.net.public_ports()
     }
 
+    /// The names that its programs have looked up, and that the drill does not have.
+    pub(in crate::stack) fn unresolved_names(&self) -> impl Iterator<Item = &String> {
+        self.kernel.net.unresolved.iter()
+    }
+
     /// Takes the place of the start of a program.
     pub(super) fn start_agent(&mut self) {
         let now = self.kernel.clock.now();

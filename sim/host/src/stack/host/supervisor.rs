@@ -123,6 +123,8 @@ pub(super) struct Supervisor {
     restart_delay: Duration,
     /// The restarts that count against `restart_limit`.
     restarts: u32,
+    /// Whether SIGKILL has ended the program since the host booted.
+    was_killed: bool,
     /// See [`Instruction::SetEarly`].
     is_early: bool,
     /// Whether the program has failed while it was early, and waits for another start.
@@ -149,6 +151,10 @@ impl Host {
 
     pub(crate) fn instruct(&mut self, instruction: Instruction) {
         self.supervisor.instructions.push(instruction);
+    }
+
+    pub(in crate::stack) const fn was_killed(&self) -> bool {
+        self.supervisor.was_killed
     }
 
     pub(in crate::stack) fn is_running(&self) -> bool {
@@ -436,7 +442,10 @@ impl Host {
         // Times and process ids differ from one attempt to the next.
         let supervisor = &mut self.supervisor;
         let how = std::mem::take(&mut supervisor.printed).ending(&end.to_string(), end.code(), now).how;
-        let is_identical = without_numbers(&how) == without_numbers(&supervisor.last_end);
+        // A fault sends that signal, and may do so in one start after the other.
+        let is_killed = *end == End::Signal(libc::SIGKILL);
+        let is_identical = !is_killed && without_numbers(&how) == without_numbers(&supervisor.last_end);
+        supervisor.was_killed |= is_killed;
         supervisor.identical_ends = if is_identical { supervisor.identical_ends + 1 } else { 1 };
         supervisor.last_end = how;
 

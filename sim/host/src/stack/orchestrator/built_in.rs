@@ -3,12 +3,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use firedrill::orchestrator::{InjectedFault, Observation, Phase};
+use firedrill::record::{BrokenRule, Detail};
 use firedrill::scenario::stack::{BuiltInCheck, CHECK, SETUP, Section, Service};
+use firedrill::verdict::Cause;
 use firedrill_world::{Duration, HostIx, Instant};
 
 use super::{Orchestration, Sim, instruct};
 use crate::stack::host::{Host, Instruction};
-use crate::workloads::io::{CheckOrder, Judgement, Mailbox, Notice};
+use crate::workloads::io::{CheckOrder, Failure, Judgement, Mailbox, Notice};
 
 #[derive(Default)]
 pub(super) struct Progress {
@@ -55,7 +57,10 @@ impl Orchestration {
                     Notice::WantsRestart => self.built_in.restart = Some((host, false)),
                     Notice::Learned(learned) => self.observations.push(Observation::Learned(learned)),
                     Notice::CannotJudge(check) => _ = self.built_in.unjudged.insert(check),
-                    Notice::SetupFailed(why) if self.phase == Phase::Setup => self.fail(SETUP, host, &why),
+                    Notice::SetupFailed(why) if self.phase == Phase::Setup => {
+                        let why = why + &self.unresolved_names(sim);
+                        self.fail(SETUP, host, &why);
+                    }
                     Notice::SetupFailed(_) => {}
                     Notice::Warning(why) => {
                         let section = if self.names[host.0] == "jobs" { "jobs" } else { "visit" };
@@ -65,6 +70,24 @@ impl Orchestration {
                 }
             }
         }
+    }
+
+    /// A clause for the failure of a set-up: a service that cannot reach an outside host fails the requests that need it.
+    fn unresolved_names(&self, sim: &Sim) -> String {
+        let mut clauses = Vec::new();
+        for host in self.hosts() {
+            let names = sim.machine(host).into_iter().flat_map(Host::unresolved_names);
+            let names: Vec<&str> = names.map(String::as_str).collect();
+            if !names.is_empty() {
+                clauses.push(format!("; {} could not resolve {}", self.names[host.0], names.join(", ")));
+            }
+        }
+
+        if clauses.is_empty() {
+            return String::new();
+        }
+        clauses.concat()
+            + "; a drill has no internet, so give such a name to a service of the stack with `aliases`"
     }
 
     /// The services whose memory a drill may take, and whose data is under test.
@@ -104,7 +127,14 @@ impl Orchestration {
     }
 
     pub(super) fn start_built_in_check(&mut self, check: BuiltInCheck, host: HostIx, sim: &mut Sim) {
-        let order = CheckOrder { check, settles_within: self.timeout, recovers_within: self.patience };
+        let has_periodic_check = self.stack.checks.iter().any(|check| check.every.is_some());
+        let order = CheckOrder {
+            check,
+            settles_within: self.timeout,
+            recovers_within: self.patience,
+            is_alone: self.stack.has_one_client() && !self.runs_commands && !has_periodic_check,
+            has_disposable: self.hosts().any(|host| sim.machine(host).is_some_and(Host::is_disposable)),
+        };
         let faults = self.faults.clone();
 
         tell(sim, host, |mailbox| {
@@ -115,12 +145,22 @@ impl Orchestration {
 
     fn hear_judgement(&mut self, host: HostIx, judgement: Judgement, sim: &Sim) {
         let name = self.end_present_check();
-        let violation = match judgement {
-            Judgement::Holds => None,
+        let violations = match judgement {
+            Judgement::Holds => Vec::new(),
             Judgement::Undecided => return,
-            Judgement::Fails(fact) => Some(self.violation_of(CHECK, &name, host, &fact)),
+            Judgement::Unread(why) => {
+                let why = format!("{name:?} could compare no visit: {why}");
+                return self.observations.push(Observation::Prevented(CHECK.name, why, Cause::BlockedCheck));
+            }
+            Judgement::Fails(failures) => {
+                let violation = |Failure { fact, request }| {
+                    let detail = Detail::Request(Box::new(request.for_output(&self.stack.composed.secrets)));
+                    BrokenRule { detail, ..self.violation_of(CHECK, &name, host, &fact) }
+                };
+                failures.into_iter().map(violation).collect()
+            }
         };
-        self.conclude_check(name, violation, sim);
+        self.conclude_check(name, violations, sim);
     }
 
     /// Writes `/run/drill-faults` on each host that runs a check of the user's.

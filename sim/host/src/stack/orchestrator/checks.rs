@@ -144,10 +144,11 @@ impl Orchestration {
     }
 
     /// A check has had its answer. A failure says nothing while a service is down that was allowed to give up.
-    pub(super) fn conclude_check(&mut self, name: String, violation: Option<BrokenRule>, sim: &Sim) {
-        let holds = violation.is_none();
+    pub(super) fn conclude_check(&mut self, name: String, violations: Vec<BrokenRule>, sim: &Sim) {
+        let holds = violations.is_empty();
 
-        if let Some(violation) = violation {
+        // The first one that is not known ends the run.
+        for violation in violations {
             let is_down = |host: &&HostIx| sim.machine(**host).is_none_or(Host::is_departing);
             if let Some(down) = self.gave_up.iter().find(is_down) {
                 let why = format!(
@@ -235,6 +236,6 @@ impl Orchestration {
             detail: ending.detail(),
             ..self.violation_of(CHECK, &name, host, &failure)
         });
-        self.conclude_check(name, violation, sim);
+        self.conclude_check(name, Vec::from_iter(violation), sim);
     }
 }

@@ -8,7 +8,7 @@ use firedrill::say::time;
 use firedrill::scenario::stack::{
     CHECK, Condition, SETUP, START_WITHIN, Section, Service, Stack, VolumeCopy,
 };
-use firedrill_world::{Duration, HostIx, Instant};
+use firedrill_world::{Duration, HostIx, HostState, Instant};
 
 use super::{Orchestration, Sim, instruct};
 use crate::stack::commands::Command;
@@ -57,6 +57,9 @@ pub(super) struct Progress {
     pub(super) unprobed: BTreeSet<HostIx>,
     /// The services that start for the second time, and have had their `bootstrap`.
     restarted: BTreeSet<usize>,
+    /// The hosts whose programs have been started, and those among them that a fault has interrupted.
+    started: BTreeSet<HostIx>,
+    interrupted: BTreeSet<HostIx>,
 }
 
 impl Progress {
@@ -65,6 +68,8 @@ impl Progress {
             stages: vec![Stage::Waits; stack.services.len()],
             unprobed: BTreeSet::new(),
             restarted: BTreeSet::new(),
+            started: BTreeSet::new(),
+            interrupted: BTreeSet::new(),
         }
     }
 
@@ -99,6 +104,10 @@ pub(super) fn make_durable(sim: &mut Sim, host: HostIx) {
 /// A host that is not ready, and why.
 fn laggard(service: &Service, sim: &Sim) -> Option<(HostIx, String)> {
     service.hosts.iter().find_map(|host| {
+        if sim.state(*host) == HostState::Down && !sim.is_vacant(*host) {
+            return Some((*host, "it is down".to_owned()));
+        }
+
         // It has done its work, as a migration does. Any other end has failed the run.
         let node = sim.machine(*host)?;
         let why = match node.unfinished() {
@@ -131,6 +140,39 @@ impl Orchestration {
 
         self.advance_restart(sim);
         self.is_set_up()
+    }
+
+    fn place_of(&self, host: HostIx) -> Option<usize> {
+        self.stack.services.iter().position(|service| service.hosts.contains(&host))
+    }
+
+    /// A program has been started in the set-up.
+    pub(super) fn note_start(&mut self, host: HostIx, sim: &mut Sim) {
+        let is_starting =
+            self.place_of(host).is_some_and(|place| matches!(self.setup.stages[place], Stage::Starts(_)));
+        if !is_starting || !self.setup.started.insert(host) {
+            return;
+        }
+
+        // `setup` is a part of the test, and need not survive a power loss.
+        if self.interrupts_setup {
+            make_durable(sim, host);
+        }
+        self.observations.push(Observation::FirstStartBegun(host));
+    }
+
+    /// A host has booted in the set-up. After a step with `first_start`, its program gets another start.
+    pub(super) fn start_after_fault(&mut self, host: HostIx, sim: &mut Sim) {
+        let Some(place) = self.place_of(host).filter(|_| self.setup.started.contains(&host)) else { return };
+        self.setup.interrupted.insert(host);
+
+        self.tell_ports(host, sim);
+        if let Stage::Starts(start) = &mut self.setup.stages[place] {
+            let now = sim.now();
+            *start = Start { unstarted: now, began: now, lagged: now, booted: now, ..*start };
+            instruct(sim, host, Instruction::SetEarly(start.is_early));
+        }
+        instruct(sim, host, self.start());
     }
 
     pub(super) fn is_set_up(&self) -> bool {
@@ -252,6 +294,11 @@ impl Orchestration {
             within = within.max(sim.machine(host).and_then(Host::health_deadline).unwrap_or_default());
         }
 
+        // The lock of an interrupted migration may have to expire.
+        if self.setup.interrupted.contains(&host) || sim.machine(host).is_some_and(Host::was_killed) {
+            within = within.max(self.patience);
+        }
+
         if waited > within {
             return Err(format!(
                 "is not ready within {}: {why}; if it needs longer, raise `start_within`",
@@ -314,6 +361,8 @@ impl Orchestration {
                 service.hosts.iter().for_each(|host| _ = instruct(sim, *host, Instruction::DropProbe));
             }
         }
+
+        self.observations.extend(service.hosts.iter().copied().map(Observation::FirstStartOver));
 
         let Some(text) = service.bootstrap.as_ref().filter(|_| !self.setup.restarted.contains(&place)) else {
             return Ok(Stage::Done);

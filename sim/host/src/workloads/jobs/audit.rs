@@ -8,8 +8,8 @@ use firedrill::say::{moment, time};
 use firedrill::scenario::stack::BuiltInCheck;
 use firedrill_world::{Duration, Instant};
 
-use super::{Job, Jobs};
-use crate::workloads::io::{CheckOrder, Io};
+use super::{COUNT, Job, Jobs, SUBMIT};
+use crate::workloads::io::{CheckOrder, Failure, Io};
 
 /// The jobs that are submitted after the recovery, of which one has to be done. A queue that may lose jobs can lose the first.
 const NEW_JOBS_MAX: usize = 3;
@@ -19,7 +19,7 @@ pub(super) struct Audit<'a> {
     io: &'a Io,
     ledger: Vec<Job>,
     order: CheckOrder,
-    failures: BTreeMap<BuiltInCheck, String>,
+    failures: BTreeMap<BuiltInCheck, Failure>,
 }
 
 impl<'a> Audit<'a> {
@@ -28,7 +28,7 @@ impl<'a> Audit<'a> {
     }
 
     /// What each check that fails has found.
-    pub(super) async fn run(mut self) -> BTreeMap<BuiltInCheck, String> {
+    pub(super) async fn run(mut self) -> BTreeMap<BuiltInCheck, Failure> {
         if let Err(why) = self.audit().await {
             self.failures.insert(BuiltInCheck::NoStuckJob, why);
         }
@@ -36,7 +36,7 @@ impl<'a> Audit<'a> {
     }
 
     /// The error says why the queue is stuck.
-    async fn audit(&mut self) -> Result<(), String> {
+    async fn audit(&mut self) -> Result<(), Failure> {
         let began = self.io.now();
         let owed: Vec<u64> = self.ledger.iter().filter(|job| self.is_owed(job)).map(|job| job.id).collect();
         let overdue = self.await_jobs(owed.clone(), self.order.recovers_within).await?;
@@ -58,13 +58,12 @@ impl<'a> Audit<'a> {
                 "finds {} not done; a later job was done, and {waited} have passed",
                 self.describe(&lost)
             );
-            self.failures.insert(BuiltInCheck::NoLostJob, fact);
+            self.failures.insert(BuiltInCheck::NoLostJob, Failure::new(COUNT, "not done", fact));
         } else if !overdue.is_empty() {
             let waited = time(self.order.recovers_within);
-            return Err(format!(
-                "finds {} waiting for {waited}, until another job came",
-                self.describe(&overdue)
-            ));
+            let fact =
+                format!("finds {} waiting for {waited}, until another job came", self.describe(&overdue));
+            return Err(Failure::new(COUNT, "done only with the next job", fact));
         }
 
         let repeated: Vec<u64> = all.into_iter().filter(|id| counts[id] > 1).collect();
@@ -74,7 +73,7 @@ impl<'a> Audit<'a> {
                 self.describe(&repeated),
                 counts[first]
             );
-            self.failures.insert(BuiltInCheck::NoDuplicatedJob, fact);
+            self.failures.insert(BuiltInCheck::NoDuplicatedJob, Failure::new(COUNT, "done twice", fact));
         }
         Ok(())
     }
@@ -90,7 +89,7 @@ impl<'a> Audit<'a> {
         !self.jobs.keys.may_lose && !is_excused
     }
 
-    async fn await_new_job(&mut self) -> Result<(), String> {
+    async fn await_new_job(&mut self) -> Result<(), Failure> {
         let limit = self.order.recovers_within;
         let attempts = if self.jobs.keys.may_lose { NEW_JOBS_MAX } else { 1 };
 
@@ -108,48 +107,51 @@ impl<'a> Audit<'a> {
             let is_working = self.await_jobs(vec![next], self.order.settles_within).await?.is_empty();
             if is_working && self.patient_counts(&submitted).await?[&submitted[0]] == 0 {
                 let fact = format!("finds {} not done; a later job was done", self.describe(&submitted));
-                self.failures.insert(BuiltInCheck::NoLostJob, fact);
+                self.failures.insert(BuiltInCheck::NoLostJob, Failure::new(COUNT, "not done", fact));
                 return Ok(());
             }
         }
-        Err(format!(
+
+        let fact = format!(
             "finds a new job not done after {}; it is {}",
             time(limit),
             self.describe(&submitted[..1])
-        ))
+        );
+        Err(Failure::new(COUNT, "not done", fact))
     }
 
-    async fn submit_patiently(&mut self) -> Result<u64, String> {
+    async fn submit_patiently(&mut self) -> Result<u64, Failure> {
         let since = self.io.now();
         loop {
             match self.jobs.submit(self.io, &mut self.ledger).await {
                 Ok(id) => return Ok(id),
                 Err(_) if self.io.back_off(since, self.order.recovers_within).await => {}
                 Err(why) => {
-                    return Err(format!(
-                        "cannot submit a new job for {}: {why}",
-                        time(self.order.recovers_within)
-                    ));
+                    let waited = time(self.order.recovers_within);
+                    let fact = format!("cannot submit a new job for {waited}: `submit` {}", why.how);
+                    return Err(Failure::new(SUBMIT, &why.symptom, fact));
                 }
             }
         }
     }
 
-    async fn patient_counts(&self, ids: &[u64]) -> Result<BTreeMap<u64, u64>, String> {
+    async fn patient_counts(&self, ids: &[u64]) -> Result<BTreeMap<u64, u64>, Failure> {
         let since = self.io.now();
         loop {
             match self.jobs.counts(self.io, ids).await {
                 Ok(counts) => return Ok(counts),
                 Err(_) if self.io.back_off(since, self.order.recovers_within).await => {}
                 Err(why) => {
-                    return Err(format!("cannot count jobs for {}: {why}", time(self.order.recovers_within)));
+                    let waited = time(self.order.recovers_within);
+                    let fact = format!("cannot count jobs for {waited}: `count` {}", why.how);
+                    return Err(Failure::new(COUNT, &why.symptom, fact));
                 }
             }
         }
     }
 
     /// Waits until these jobs are done, and notes those that were slow. Returns those that are not done after `limit`.
-    async fn await_jobs(&mut self, mut waiting: Vec<u64>, limit: Duration) -> Result<Vec<u64>, String> {
+    async fn await_jobs(&mut self, mut waiting: Vec<u64>, limit: Duration) -> Result<Vec<u64>, Failure> {
         let since = self.io.now();
         let within = self.jobs.keys.within;
         let limit = limit.max(within.unwrap_or_default());
@@ -179,7 +181,7 @@ impl<'a> Audit<'a> {
                 self.describe(&slow),
                 time(within)
             );
-            self.failures.entry(BuiltInCheck::NoSlowJob).or_insert(fact);
+            self.failures.entry(BuiltInCheck::NoSlowJob).or_insert(Failure::new(COUNT, "done late", fact));
         } else if within.is_none() && waiting.is_empty() && took > self.order.settles_within * 2 {
             let minutes = took.as_secs().div_ceil(60);
             self.io.warn(format!(

@@ -1,8 +1,11 @@
 //! The built-in clients against servers that are plain functions, on a clock that only counts. `tests/stacks` has real programs.
 
+mod accounts;
 mod app;
+mod club;
 mod har;
 mod jobs;
+mod market;
 mod visit;
 
 use std::collections::BTreeMap;
@@ -11,7 +14,7 @@ use std::task::{Context, Waker};
 
 use firedrill::file::Problems;
 use firedrill::orchestrator::InjectedFault;
-use firedrill::record::Learned;
+use firedrill::record::{FailedRequest, Learned};
 use firedrill::scenario::stack::BuiltInCheck;
 use firedrill::scenario::{Capabilities, Dialect, DrillSpec, Vocabulary};
 use firedrill_world::{Duration, Instant, Seed};
@@ -52,7 +55,9 @@ struct Outcome {
     learned: Learned,
     warnings: Vec<String>,
     held: Vec<BuiltInCheck>,
+    unread: Vec<BuiltInCheck>,
     failures: BTreeMap<BuiltInCheck, String>,
+    requests: Vec<FailedRequest>,
 }
 
 impl Outcome {
@@ -135,9 +140,12 @@ fn play(section: &str, server: &mut dyn Server) -> Outcome {
                 Notice::CannotJudge(check) => checks.retain(|other| *other != check),
                 Notice::Warning(why) => outcome.warnings.push(why),
                 Notice::Judged(Judgement::Undecided) => _ = checks.pop(),
+                Notice::Judged(Judgement::Unread(_)) => outcome.unread.push(checks.pop().unwrap()),
                 Notice::Judged(Judgement::Holds) => outcome.held.push(checks.pop().unwrap()),
-                Notice::Judged(Judgement::Fails(fact)) => {
-                    _ = outcome.failures.insert(checks.pop().unwrap(), fact)
+                Notice::Judged(Judgement::Fails(mut failures)) => {
+                    let failure = failures.remove(0);
+                    outcome.requests.push(failure.request);
+                    outcome.failures.insert(checks.pop().unwrap(), failure.fact);
                 }
             }
         }
@@ -169,8 +177,13 @@ fn play(section: &str, server: &mut dyn Server) -> Outcome {
                 let Some(check) = checks.last().copied() else { return outcome };
                 let minute = Duration::from_secs(60);
                 mailbox.faults = server.faults();
-                mailbox.check =
-                    Some(CheckOrder { check, settles_within: minute, recovers_within: minute * 5 });
+                mailbox.check = Some(CheckOrder {
+                    check,
+                    settles_within: minute,
+                    recovers_within: minute * 5,
+                    is_alone: true,
+                    has_disposable: false,
+                });
                 None
             }
             None => None,

@@ -1,7 +1,7 @@
 //! `[visit]` against an application with bugs and harmless habits that can be switched on.
 
 use firedrill::scenario::stack::BuiltInCheck::{
-    self, NewVisit, WritesAppearOnce, WritesAreWhole, WritesLast,
+    self, NewVisit, UserReturns, WritesAppearOnce, WritesAreWhole, WritesLast,
 };
 use serde_json::Value;
 
@@ -32,7 +32,11 @@ fn failed(har: &Value, switches: &[Switch]) -> Vec<BuiltInCheck> {
 #[test]
 fn a_correct_service_passes_and_what_was_learned_is_shown() {
     let outcome = visit(&sign_up(), 0, &[]);
-    assert_eq!(outcome.held, [NewVisit, WritesLast, WritesAreWhole, WritesAppearOnce], "{outcome:?}");
+    assert_eq!(
+        outcome.held,
+        [NewVisit, WritesLast, WritesAreWhole, WritesAppearOnce, UserReturns],
+        "{outcome:?}"
+    );
     assert_eq!(outcome.warnings, [] as [&str; 0]);
 
     let [sign_up, _, _, like, _, _, note, ..] = &outcome.learned.requests[..] else { panic!("{outcome:?}") };
@@ -79,14 +83,14 @@ fn what_has_an_innocent_explanation_is_reported_as_not_judged() {
     for (habit, warning) in [
         (Switch::NewestOnly(22), "its list is longer than a page"),
         (Switch::Upgrades, "it has changed for new visits too"),
-        (Switch::SessionsExpire, "it may have expired"),
+        (Switch::SessionsExpire, "their sessions are gone"),
     ] {
         let outcome = visit(&sign_up(), 0, &[habit]);
         assert!(outcome.failed().is_empty() && outcome.has_warning(warning), "{habit:?}: {outcome:?}");
     }
 
     let outcome = visit(&sign_up(), 0, &[Switch::SessionsInMemory, Switch::LosesLikes]);
-    assert_eq!(outcome.held, [NewVisit]);
+    assert_eq!(outcome.held, [NewVisit, UserReturns]);
     assert!(outcome.has_warning("kept in memory") && outcome.has_warning("writes are not judged"));
 }
 
@@ -139,7 +143,7 @@ fn forms_are_played_with_their_cookies_tokens_and_links() {
 fn a_new_visit_that_finds_no_room_on_the_first_page_is_not_judged() {
     let outcome = visit(&form_visit(), 0, &[Switch::OldestOnly(20)]);
 
-    assert_eq!(outcome.held, [WritesLast, WritesAreWhole, WritesAppearOnce], "{outcome:?}");
+    assert_eq!(outcome.held, [WritesLast, WritesAreWhole, WritesAppearOnce, UserReturns], "{outcome:?}");
     assert!(outcome.has_warning("new visits are not judged"));
 }
 

@@ -15,7 +15,11 @@ pub(super) fn find(recording: &Recording) -> Vec<String> {
     let mut credentials = BTreeSet::new();
 
     let places = recording.entries.iter().flat_map(|entry| parts::split(&entry.request));
-    for part in places.flat_map(|(_, parts)| parts).filter(is_credential) {
+    let mut parts: Vec<Part> = places.flat_map(|(_, parts)| parts).collect();
+    let in_urls: Vec<Part> = parts.iter().flat_map(|part| parts::of_url(&part.text)).collect();
+    parts.extend(in_urls);
+
+    for part in parts.into_iter().filter(is_credential) {
         if part.encoding == Encoding::Basic {
             let (user, password) = part.text.split_once(':').unwrap_or_default();
             // Some services take a key in place of the user.
@@ -35,7 +39,7 @@ pub(super) fn find(recording: &Recording) -> Vec<String> {
     trimmed.filter(|credential| credential.len() >= CHARS_MIN).map(str::to_owned).collect()
 }
 
-fn is_credential(part: &Part) -> bool {
+pub(super) fn is_credential(part: &Part) -> bool {
     let is_called_key = name_words(&part.name).last().is_some_and(|word| word == "key");
 
     match part.role {

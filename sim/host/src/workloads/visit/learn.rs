@@ -1,32 +1,27 @@
-//! The set-up of a visit: finds a plan that works, and samples the view of each state.
+//! The set-up of a visit: [finds a plan](super::search) that works, and samples the view of each state.
 //!
 //! The samples are read as the audit reads the visits of a drill: after other visits, minutes later, and after a restart. So whatever
 //! changes for those reasons is seen to vary.
 
 use std::collections::BTreeMap;
 
-use firedrill::say::shortened;
 use firedrill::scenario::stack::VisitKeys;
 use firedrill_world::Duration;
 
-use super::locator::has_string;
+use super::account::{self, Account};
+use super::counters::{self, Counter};
 use super::model::{Model, Read, State, View, has_field};
-use super::plan::{Choices, Plan};
+use super::plan::Plan;
+use super::play::{MismatchKind, Names, Played, play, recorded_names};
 use super::reading::Reading;
 use super::recording::Recording;
-use super::session::{Server, Session, Step};
-use super::words::tagged_words;
-use crate::workloads::http::Response;
+use super::search::{Samples, find_plan};
+use super::session::{Server, Session};
+use super::transcript::Transcript;
 
 /// The age at which samples are read first, and last.
-const SETTLED_AFTER: Duration = Duration::from_secs(30);
+pub(super) const SETTLED_AFTER: Duration = Duration::from_secs(30);
 pub(super) const OLDEST_SAMPLE: Duration = Duration::from_secs(180);
-/// How long a read may lag behind the writes of its own visit.
-const LAG_MAX: Duration = Duration::from_secs(15);
-const SAMPLES_OF_A_STATE: usize = 2;
-const COMPLETE_SAMPLES: usize = 5;
-const PLANS_MAX: usize = 30;
-const QUOTED_MAX: usize = 160;
 
 /// Everything that the drill needs.
 pub(super) struct Lesson {
@@ -38,43 +33,13 @@ pub(super) struct Lesson {
     recoveries: BTreeMap<usize, (usize, String)>,
     /// A visit of the set-up in each state.
     pub(super) witnesses: BTreeMap<State, Session>,
-}
-
-/// A request that does not go as it was recorded.
-#[derive(Debug)]
-pub(super) struct Mismatch {
-    pub(super) request: usize,
-    /// In words that follow the name of the request.
-    pub(super) how: String,
-    status: Option<u16>,
-    /// Whether it lacks only an element of a list that has become longer than a page.
-    pub(super) is_off_page: bool,
-}
-
-/// A visit without faults.
-pub(super) struct Played {
-    pub(super) session: Session,
-    /// The same without the answer to its last write.
-    pub(super) unanswered: Option<Session>,
-    answers: Vec<Reading>,
-}
-
-/// The visits with which a plan has worked.
-struct Samples {
-    sessions: Vec<(State, Session)>,
-    answers: Vec<Vec<Reading>>,
-}
-
-struct Failure {
-    mismatch: Mismatch,
-    /// How many visits had worked before.
-    after: usize,
-}
-
-impl Failure {
-    fn progress(&self) -> (bool, usize) {
-        (self.after >= 2, self.mismatch.request)
-    }
+    /// The numbers that all visits move.
+    pub(super) counters: Vec<Counter>,
+    /// One for each write, in their order.
+    pub(super) accounts: Vec<Account>,
+    /// The requests that may take an id from the wrong answer.
+    pub(super) ambiguous: Vec<usize>,
+    pub(super) visit_takes: Duration,
 }
 
 pub(super) async fn learn(
@@ -89,7 +54,7 @@ pub(super) async fn learn(
         }
     }
 
-    let (plan, Samples { sessions, mut answers }) = find_plan(server, recording, keys).await?;
+    let (plan, Samples { sessions, mut answers, longest }) = find_plan(server, recording, keys).await?;
 
     let witnesses = sessions.iter().cloned().collect();
     let mut lesson = Lesson {
@@ -98,10 +63,15 @@ pub(super) async fn learn(
         useless: BTreeMap::new(),
         recoveries: BTreeMap::new(),
         witnesses,
+        counters: Vec::new(),
+        accounts: Vec::new(),
+        ambiguous: Vec::new(),
+        visit_takes: longest,
     };
     let reads = lesson.plan.distinct_reads();
     if lesson.plan.writes().is_empty() || reads.is_empty() {
         lesson.model = Model::learn(&lesson.plan, &[], &answers, &keys.ignore).0;
+        lesson.accounts = account::open(&lesson);
         return Ok(lesson);
     }
 
@@ -116,8 +86,12 @@ pub(super) async fn learn(
     io.sleep(OLDEST_SAMPLE - SETTLED_AFTER).await;
     io.restart_services().await;
     let after_restart = await_visit(server, &lesson.plan).await?;
-    answers.iter_mut().zip(after_restart.answers).for_each(|(all, answer)| all.push(answer));
+    answers
+        .iter_mut()
+        .zip(after_restart.into_iter().flat_map(|played| played.answers))
+        .for_each(|(all, answer)| all.push(answer));
 
+    let first_views = views.len();
     for (state, session) in &sessions {
         views.push((*state, lesson.view(server, session, *state, &reads).await));
     }
@@ -133,251 +107,38 @@ pub(super) async fn learn(
     }
 
     (lesson.model, lesson.useless) = Model::learn(&lesson.plan, &views, &answers, &keys.ignore);
+    lesson.drop_ambiguous_reads();
+
+    // The last sample is the witness of a complete visit, and one more visit lies between its two views.
+    let [before, after] = [first_views, views.len()].map(|end| {
+        let (_, view) =
+            views[..end].iter().rfind(|(state, _)| !state.lost_answer).expect("there are samples");
+        view
+    });
+    lesson.counters = counters::learn(server, &lesson, [before, after], &keys.ignore).await;
+    lesson.accounts = account::open(&lesson);
+    account::try_idempotency_keys(server, &mut lesson).await;
+    counters::begin(server, &mut lesson).await;
     Ok(lesson)
 }
 
-/// This visit also changes what depends on the number of visits.
-async fn await_visit(server: &Server<'_>, plan: &Plan) -> Result<Played, String> {
+/// This visit also changes what depends on the number of visits. `None` if it has ended at an id that is ambiguous.
+async fn await_visit(server: &Server<'_>, plan: &Plan) -> Result<Option<Played>, String> {
     let since = server.io.now();
     loop {
-        let Mismatch { request, how, .. } = match play(server, plan, usize::MAX, false).await {
-            Ok(played) => return Ok(played),
+        let mismatch = match play(server, plan, usize::MAX, Names::Nowhere).await {
+            Ok(played) => return Ok(Some(played)),
+            Err(mismatch) if mismatch.kind == MismatchKind::Ambiguous => return Ok(None),
             Err(mismatch) => mismatch,
         };
 
         if !server.io.back_off(since, OLDEST_SAMPLE).await {
             return Err(format!(
-                "works only until its services are restarted cleanly: then {} {how}; store what `bootstrap` creates on disk",
-                plan.name(request)
+                "works only until its services are restarted cleanly: then {}; store what `bootstrap` creates on disk",
+                mismatch.describe(plan)
             ));
         }
     }
-}
-
-async fn find_plan(
-    server: &Server<'_>,
-    recording: &Recording,
-    keys: &VisitKeys,
-) -> Result<(Plan, Samples), String> {
-    let mut choices = Choices::default();
-    choices.fresh.extend(keys.fresh.iter().cloned());
-    choices.fixed.extend(keys.fixed.iter().cloned());
-
-    let mut plan = Plan::new(recording, &choices);
-    for (key, values) in [("fresh", &keys.fresh), ("fixed", &keys.fixed)] {
-        if let Some(value) =
-            values.iter().find(|value| !plan.requests.iter().any(|request| request.sends(value)))
-        {
-            return Err(format!(
-                "has {value:?} in `{key}`, but no request sends that value; copy it from the recording"
-            ));
-        }
-    }
-
-    let mut failure = match sample(server, &plan).await {
-        Ok(samples) => return Ok((plan, samples)),
-        Err(failure) => failure,
-    };
-
-    let mut tried = vec![choices];
-    'improved: loop {
-        let is_conflict = failure.after > 0 || failure.mismatch.status == Some(409);
-        for choices in plan.alternatives(failure.mismatch.request, is_conflict) {
-            if tried.contains(&choices) || tried.len() >= PLANS_MAX {
-                continue;
-            }
-
-            let other = Plan::new(recording, &choices);
-            tried.push(choices);
-            match sample(server, &other).await {
-                Ok(samples) => return Ok((other, samples)),
-                Err(later) if later.progress() > failure.progress() => {
-                    (plan, failure) = (other, later);
-                    continue 'improved;
-                }
-                Err(_) => {}
-            }
-        }
-        return Err(explain(&plan, &failure));
-    }
-}
-
-fn explain(plan: &Plan, Failure { mismatch, after }: &Failure) -> String {
-    let lacks_body = |index: usize| {
-        let response = &plan.requests[index].entry.response;
-        response.body.is_empty() && [200, 201].contains(&response.status)
-    };
-
-    let advice = if mismatch.is_off_page {
-        "its list has become longer than a page, so record a visit that searches for its object, or lists the newest first"
-    } else if *after > 0 {
-        "an earlier visit got past it, so name the value that has to differ each time in `fresh`"
-    } else if mismatch.request > 0 && (0..mismatch.request).all(lacks_body) {
-        "the recording has no answers to take ids and tokens from; save it with their content"
-    } else if matches!(mismatch.status, Some(401 | 403 | 302 | 303)) {
-        "if it needs an account or a key, create that in `setup` or `bootstrap`, or record the sign-up too"
-    } else if mismatch.status >= Some(500) {
-        "if the database lacks its tables, create them in `setup` or `bootstrap`; `run --verbose` shows what the service has logged"
-    } else if mismatch.status.is_none() {
-        "check `service` and `port`, or leave out a request that waits for events with `skip`"
-    } else {
-        "create the data that it needs in `setup` or `bootstrap`, or leave it out with `skip`"
-    };
-    format!("does not work without faults: {} {}; {advice}", plan.name(mismatch.request), mismatch.how)
-}
-
-/// Plays visits up to each state. The short ones in between also make the counters of different tables differ, so a number that is carried
-/// from the wrong answer shows.
-async fn sample(server: &Server<'_>, plan: &Plan) -> Result<Samples, Failure> {
-    let writes = plan.writes().len();
-    let partial = (0..SAMPLES_OF_A_STATE).flat_map(|_| 0..writes);
-    let lengths = [writes; 2].into_iter().chain(partial).chain([writes; COMPLETE_SAMPLES - 2]);
-
-    let mut samples = Samples { sessions: Vec::new(), answers: vec![Vec::new(); plan.requests.len()] };
-    for (after, length) in lengths.enumerate() {
-        let played = match play(server, plan, length, after < 2).await {
-            Ok(played) => played,
-            Err(mismatch) if after > 0 => return Err(Failure { mismatch, after }),
-            // A value that has to be fresh shows only in a second visit, and would fail all further plans.
-            Err(first) => {
-                let second =
-                    play(server, plan, length, true).await.err().filter(|it| it.request < first.request);
-                return Err(Failure {
-                    after: usize::from(second.is_some()),
-                    mismatch: second.unwrap_or(first),
-                });
-            }
-        };
-
-        samples.answers.iter_mut().zip(played.answers).for_each(|(all, answer)| all.push(answer));
-        samples.sessions.push((State::after(length), played.session));
-        samples
-            .sessions
-            .extend(played.unanswered.map(|it| (State { writes: length, lost_answer: true }, it)));
-    }
-    Ok(samples)
-}
-
-/// Plays a visit up to the request before its write number `writes + 1`. `expects_names` demands the fresh names in each answer that had
-/// them in the recording.
-pub(super) async fn play(
-    server: &Server<'_>,
-    plan: &Plan,
-    writes: usize,
-    expects_names: bool,
-) -> Result<Played, Mismatch> {
-    let end = plan.writes().get(writes).copied().unwrap_or(plan.requests.len());
-    let mut played = Played { session: server.begin_session(plan), unanswered: None, answers: Vec::new() };
-
-    for (index, request) in plan.requests[..end].iter().enumerate() {
-        if request.is_write {
-            played.unanswered = Some(played.session.clone());
-        }
-
-        let since = server.io.now();
-        let response = loop {
-            let mut session = played.session.clone();
-            let step = session.step(server, plan, index).await;
-
-            match compare(plan, index, &session, step, expects_names) {
-                Ok(response) => {
-                    played.session = session;
-                    break response;
-                }
-                Err(_) if !request.is_write && server.io.back_off(since, LAG_MAX).await => {}
-                Err(mismatch) => return Err(mismatch),
-            }
-        };
-
-        played.answers.push(Reading::of(&response, plan, &played.session));
-        server.io.sleep(server.every).await;
-    }
-    Ok(played)
-}
-
-/// Whether a request has gone as in the recording.
-fn compare(
-    plan: &Plan,
-    index: usize,
-    session: &Session,
-    step: Step,
-    expects_names: bool,
-) -> Result<Response, Mismatch> {
-    let (response, lacks) = match step {
-        Step::Answered { response, lacks } => (response, lacks),
-        Step::Unanswered(why) => {
-            return Err(Mismatch {
-                request: index,
-                how: format!("gets {}", why.text()),
-                status: None,
-                is_off_page: false,
-            });
-        }
-    };
-    let recorded = &plan.requests[index].entry.response;
-    let (json, recorded_json) = (response.json(), recorded.json());
-
-    let is_success = |status: u16| (200..300).contains(&status);
-    let has_same_status = response.status == recorded.status
-        || is_success(response.status) && (is_success(recorded.status) || recorded.status == 304);
-    let has_error = |json: &serde_json::Value| {
-        ["error", "errors"].iter().any(|key| has_string(&json[key], &|text| !text.is_empty()))
-    };
-    let is_missing = |name: &&String| {
-        let is_in = |json: &Option<serde_json::Value>, name: &str| {
-            json.as_ref().is_some_and(|json| has_string(json, &|text| text.eq_ignore_ascii_case(name)))
-        };
-        let was_sent =
-            plan.requests[..=index].iter().any(|request| request.fresh_values().any(|it| it == *name));
-        was_sent && is_in(&recorded_json, name) && !is_in(&json, &session.spell(name)) && !is_in(&json, name)
-    };
-
-    let is_off_page = has_same_status && lacks.is_some() && is_full_page(&response, recorded, session);
-    let how = if !has_same_status {
-        format!("gets status {} instead of {}", response.status, recorded.status)
-    } else if json.as_ref().is_some_and(has_error)
-        && recorded_json.as_ref().is_some_and(|json| !has_error(json))
-    {
-        "gets an error".to_owned()
-    } else if let Some(name) = lacks {
-        format!("gets an answer without {name}, which a later request needs")
-    } else if let Some(name) = plan.fresh.iter().filter(|_| expects_names).find(is_missing) {
-        format!("gets an answer without {name:?}")
-    } else {
-        return Ok(response);
-    };
-
-    let text = response.text();
-    let said = match response.headers.get("location") {
-        Some(location) => {
-            format!(", to {}", shortened(location.split('?').next().unwrap_or(location), QUOTED_MAX))
-        }
-        None if text.trim().is_empty() || text.trim_start().starts_with('<') => String::new(),
-        None => {
-            format!(": {}", shortened(&text.split_whitespace().collect::<Vec<_>>().join(" "), QUOTED_MAX))
-        }
-    };
-    Err(Mismatch { request: index, how: how + &said, status: Some(response.status), is_off_page })
-}
-
-/// Whether an answer lists the objects of other visits, and seems to have no room for more.
-fn is_full_page(response: &Response, recorded: &Response, session: &Session) -> bool {
-    const NEXT_PAGE: [&str; 7] =
-        ["page=2", "?p=2", "&p=2", "rel=\"next\"", "offset=", "\"next\":\"", "\"has_more\":true"];
-
-    let has_next_page = |response: &Response| {
-        let text: String = response.text().split_whitespace().chain(response.headers.all("link")).collect();
-        NEXT_PAGE.iter().any(|marker| text.contains(marker))
-    };
-    let json = response.json().unwrap_or_default();
-    let fields = json.as_object().into_iter().flat_map(|fields| fields.values());
-    let has_round_length = fields
-        .chain([&json])
-        .filter_map(|list| list.as_array())
-        .any(|list| list.len() >= 10 && list.len() % 5 == 0);
-
-    let is_shared = tagged_words(&response.text()).any(|(_, tag)| tag != session.tag);
-    is_shared && (has_round_length || has_next_page(response) && !has_next_page(recorded))
 }
 
 /// For each value that a write gives, a fact that has it in every sample of the state after that write.
@@ -409,6 +170,33 @@ fn recoveries(plan: &Plan, samples: &[(&Session, &(State, View))]) -> BTreeMap<u
 }
 
 impl Lesson {
+    /// A source of an id is confirmed if the request shows the visit's own names, or if it takes part in a change of the visit's view.
+    fn drop_ambiguous_reads(&mut self) {
+        let writes = self.plan.writes();
+        let shows_change = |read: &Read, write: usize| !read.changes(write).is_empty();
+
+        for (index, request) in self.plan.requests.iter().enumerate() {
+            let is_contested = request.numbers.iter().any(|number| !number.contenders.is_empty());
+            let is_confirmed = match writes.iter().position(|write| *write == index) {
+                Some(position) => self.model.reads.values().any(|read| read.shows(position + 1)),
+                None => {
+                    let read = self.model.reads.get(&index);
+                    let changes =
+                        read.is_some_and(|read| (1..=writes.len()).any(|write| shows_change(read, write)));
+                    changes || !recorded_names(&self.plan, index).is_empty()
+                }
+            };
+
+            if is_contested && !is_confirmed || self.plan.choices.unverified.contains(&index) {
+                self.ambiguous.push(index);
+            }
+        }
+
+        for index in &self.ambiguous {
+            self.useless.extend(self.model.reads.remove_entry(index));
+        }
+    }
+
     /// The reads that an audit has to send: those that are judged, and those that give values.
     pub(super) fn needed_reads(&self) -> Vec<usize> {
         let is_needed = |index: &usize| {
@@ -442,7 +230,7 @@ impl Lesson {
                 break;
             };
 
-            let answer = server.send(&request).await;
+            let answer = server.send(&request, None).await;
             if let Some(response) = answer.as_ref().ok().filter(|response| response.status < 400) {
                 // Without a label, a later read could give the id of another visit's object.
                 let is_safe = |it: usize| read < next_write || plan.variables[it].locator.is_labelled();
@@ -459,13 +247,10 @@ impl Lesson {
                     }
                 }
             }
-            answers.insert(read, answer);
+            answers.insert(read, Transcript { request, answer });
         }
 
-        let reading = |answer: Result<Response, _>| match answer {
-            Ok(response) => Reading::of(&response, plan, &session),
-            Err(why) => Reading::unanswered(why),
-        };
+        let reading = |transcript| Reading::of_transcript(transcript, plan, &session);
         answers.into_iter().map(|(read, answer)| (read, reading(answer))).collect()
     }
 }

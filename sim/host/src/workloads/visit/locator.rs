@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::parts::percent_decode;
 use super::words::{occurrences, tags};
-use crate::workloads::http::Response;
+use crate::workloads::http::{Response, has_string};
 
 /// How much of the text before a value is remembered, and how much of that has to match.
 const CONTEXT_BYTES_MAX: usize = 40;
@@ -84,16 +84,6 @@ pub(super) fn scalar(value: &Value) -> Option<String> {
         Value::String(text) => Some(text.clone()),
         Value::Number(number) => Some(number.to_string()),
         Value::Null | Value::Bool(_) | Value::Array(_) | Value::Object(_) => None,
-    }
-}
-
-/// Whether any string in a value passes a test.
-pub(super) fn has_string(value: &Value, test: &dyn Fn(&str) -> bool) -> bool {
-    match value {
-        Value::String(text) => test(text),
-        Value::Array(elements) => elements.iter().any(|element| has_string(element, test)),
-        Value::Object(fields) => fields.values().any(|field| has_string(field, test)),
-        Value::Null | Value::Bool(_) | Value::Number(_) => false,
     }
 }
 

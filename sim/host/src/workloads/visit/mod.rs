@@ -1,7 +1,7 @@
 //! `[visit]`: repeats a recorded visit with fresh names, and checks after the recovery what became of its writes.
 //!
 //! ```text
-//! HAR file or command ─► recording ─► plan ─► sessions ─► readings ─► model ─► audit
+//! HAR file or command ─► recording ─► plan ─► sessions ─► readings ─► model ─► accounts ─► audit
 //! ```
 //!
 //! A [`Plan`](plan::Plan) says which values are fresh, and which are carried from answers. A [`Session`](session::Session) is one visit.
@@ -10,19 +10,26 @@
 //!
 //! Invariant: nothing is judged that was not the same in every fault-free sample.
 
+mod account;
 mod audit;
+mod counters;
 mod credentials;
+mod drill;
 mod har;
+mod ids;
 mod learn;
 mod locator;
 mod model;
 mod parts;
 mod plan;
+mod play;
 mod reading;
 mod recording;
+mod search;
 mod session;
 mod sources;
 mod summary;
+mod transcript;
 mod words;
 
 use std::sync::Arc;
@@ -31,19 +38,16 @@ use firedrill::file::Problems;
 use firedrill::scenario::stack::{BuiltIn, Recorded, Stack, VisitKeys};
 use firedrill_world::Duration;
 
-use self::audit::{Abandoned, Audit};
-use self::learn::Lesson;
+use self::audit::Audit;
 use self::recording::Recording;
-use self::session::{Server, Step};
-use super::io::{Io, NoAnswer, Notice};
+use self::session::Server;
+use super::io::{Io, Notice};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(600);
 /// The default of `every` spreads a visit over this time, within these bounds.
 const VISIT_TAKES: Duration = Duration::from_millis(2_500);
 const EVERY_MIN: Duration = Duration::from_millis(50);
 const EVERY_MAX: Duration = Duration::from_millis(250);
-/// The least pause after a visit that has failed.
-const RETRY_AFTER: Duration = Duration::from_millis(500);
 
 #[derive(Debug, Clone)]
 pub(crate) struct RecordedVisit {
@@ -111,7 +115,7 @@ impl RecordedVisit {
         io.await_drill().await;
         let mut visits = Vec::new();
         while !io.is_drill_over() {
-            visits.extend(visit_in_drill(&server, &lesson).await);
+            visits.extend(drill::visit(&server, &lesson).await);
         }
 
         let mut audit = Audit::new(&server, &lesson, visits, self.client.unsynced_for);
@@ -145,56 +149,4 @@ impl RecordedVisit {
             format!("runs `{}`, whose recording {}; {}", ending.command, error.why, error.help)
         })
     }
-}
-
-/// Plays one visit until it ends, a write has an unknown outcome, or the drill is over. `None` if it has sent no write.
-async fn visit_in_drill(server: &Server<'_>, lesson: &Lesson) -> Option<Abandoned> {
-    let Lesson { plan, model, .. } = lesson;
-    let io = server.io;
-    let mut visit = Abandoned::new(server.begin_session(plan), io.drill_time());
-
-    for (index, request) in plan.requests.iter().enumerate() {
-        if io.is_drill_over() {
-            break;
-        }
-
-        let sent_at = io.drill_time();
-        let mut session = visit.session.clone();
-        let step = session.step(server, plan, index).await;
-
-        let (is_usual, outcome) = match &step {
-            Step::Unanswered(why) => (false, why.text().to_owned()),
-            Step::Answered { response, lacks } => {
-                let difference = model.differs_from_usual(plan, index, &session, response, lacks.as_deref());
-                if let Some(difference) = difference.as_ref().filter(|_| response.status < 400) {
-                    io.warn(format!(
-                        "during faults, {} succeeded with another answer: {difference}",
-                        plan.name(index)
-                    ));
-                }
-                (difference.is_none(), format!("status {}", response.status))
-            }
-        };
-
-        if request.is_write || !is_usual {
-            let meaning = if is_usual { "" } else { ", not the usual answer" };
-            io.print(format!("{}: {} gets {outcome}{meaning}", session.tag, plan.name(index)));
-        }
-
-        // Later requests can do without the answer to a read, unless they take a value from it.
-        let may_go_on = is_usual || !request.is_write && session.has_values_of(plan, index);
-        if !may_go_on {
-            if request.is_write && !matches!(step, Step::Unanswered(NoAnswer::NotSent)) {
-                visit.unknown = Some((sent_at, outcome));
-            }
-            io.idle(server.every.max(RETRY_AFTER)).await;
-            break;
-        }
-
-        visit.session = session;
-        visit.acknowledged.extend(request.is_write.then(|| (sent_at, io.drill_time())));
-        io.idle(server.every).await;
-    }
-
-    (!visit.acknowledged.is_empty() || visit.unknown.is_some()).then_some(visit)
 }

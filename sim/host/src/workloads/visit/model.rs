@@ -217,6 +217,15 @@ impl Read {
             (Some(before), Some(after)) => before != after,
         }
     }
+
+    /// The facts that a write changes, each with what is expected before and after it.
+    pub(super) fn changes(&self, write: usize) -> Vec<(&String, &Expected, &Expected)> {
+        let [before, after] = [write - 1, write].map(|writes| self.states.get(&State::after(writes)));
+        let Some((before, after)) = before.zip(after) else { return Vec::new() };
+
+        let facts = after.iter().filter_map(|(path, after)| Some((path, before.get(path)?, after)));
+        facts.filter(|(_, before, after)| before != after).collect()
+    }
 }
 
 impl Model {
@@ -275,18 +284,17 @@ impl Model {
         let pattern = &self.usual[index];
 
         if !pattern.contains_key(STATUS) && response.status >= 300 {
-            return Some("its status differs".to_owned());
+            return Some(format!("its status is {}", response.status));
         }
 
         // A list of all visits may have no room for this one.
         let is_left_off = |it: &Difference| reading.is_shared && it.seen.len() < it.expected.values.len();
-        let has_new_error = ["error", "errors"].iter().any(|key| {
-            let is_under = |path: &String| path.split(['.', '[']).next() == Some(key);
-            reading.facts.keys().any(is_under) && !pattern.keys().any(is_under)
-        });
+        let has_new_error = response.reports_error() && !plan.requests[index].entry.response.reports_error();
 
         match differences(index, pattern, &reading).iter().find(|it| !is_left_off(it)) {
-            Some(difference) if difference.path == STATUS => Some("its status differs".to_owned()),
+            Some(difference) if difference.path == STATUS => {
+                Some(format!("its status is {}", response.status))
+            }
             Some(difference) => Some(format!("{} differs", difference.path)),
             None if has_new_error => Some("it reports an error".to_owned()),
             None => lacks.map(|name| format!("it lacks {name}")),

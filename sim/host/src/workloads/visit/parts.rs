@@ -129,6 +129,28 @@ pub(super) fn split(request: &Request) -> Vec<(Place, Vec<Part>)> {
     places
 }
 
+/// The parts of a URL that a header or a field holds, such as a `Referer`. Any other text has none.
+pub(super) fn of_url(text: &str) -> Vec<Part> {
+    let address = text.split_once("://").map(|(_, address)| address);
+    let Some(address) = address.or_else(|| text.starts_with('/').then_some(text)) else { return Vec::new() };
+
+    let (address, fragment) = address.split_once('#').unwrap_or((address, ""));
+    let (authority, path) = address.split_at(address.find(['/', '?']).unwrap_or(address.len()));
+    let password = authority.rsplit_once('@').and_then(|(user, _)| user.split_once(':'));
+
+    let mut parts = target(path);
+    parts.extend(pairs(fragment, "&", Encoding::Form, Role::Field));
+    parts.extend(
+        password.map(|(_, password)| Part::new(password, Encoding::Segment, Role::Field, "password")),
+    );
+
+    // A sign-in page has the URL to return to in its query.
+    let values = parts.iter().filter(|part| part.role == Role::Field && part.text.len() < text.len());
+    let nested: Vec<Part> = values.flat_map(|part| of_url(&part.text)).collect();
+    parts.extend(nested);
+    parts
+}
+
 fn target(target: &str) -> Vec<Part> {
     let (path, query) = target.split_at(target.find('?').unwrap_or(target.len()));
 

@@ -1,35 +1,39 @@
 //! Decides which values of a recording are fresh in each visit, and which are carried from answers into later requests.
 //!
-//! The rules here are guesses. [`learn`](super::learn) plays each plan, and tries its [alternatives](Plan::alternatives) if it fails.
+//! The rules here are guesses. The [`search`](super::search) plays each plan, and tries its [alternatives](Plan::alternatives) if it fails.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
+use firedrill::scenario::stack::Carry;
+
+use super::ids::{Number, Origin, Slot, short_numbers};
 use super::locator::Locator;
 use super::parts::{self, Encoding, Part, Place, Role};
-use super::recording::{Entry, Recording};
+use super::recording::{Entry, Recording, operation, request_line};
 use super::sources::{Source, Sources};
 use super::words::{
-    self, is_number, is_uuid, name_words, names_credential, names_id, names_text, noun, occurrences,
+    self, is_number, is_uuid, name_words, names_credential, names_idempotency_key, names_text, noun,
+    occurrences,
 };
 
 /// A number with fewer digits may equal an id by chance.
-const LONG_DIGITS: usize = 6;
+pub(super) const LONG_DIGITS: usize = 6;
 const FRESH_BYTES_MAX: usize = 4_096;
 /// A request with one of these in its path uses an account, and creates none.
 const LOGIN_WORDS: [&str; 8] =
     ["login", "signin", "session", "sessions", "token", "tokens", "authenticate", "password"];
-
-/// A short number in a request: what it is the id of, and its digits.
-type NumberKey = (String, String);
 
 /// Corrections of the guesses, by the user or by trial.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Choices {
     pub(super) fresh: BTreeSet<String>,
     pub(super) fixed: BTreeSet<String>,
-    /// For a number with several possible sources, the rank of the one to take.
-    sources: BTreeMap<NumberKey, usize>,
+    pub(super) carried: Vec<Carry>,
+    /// The sources of short numbers that differ from the guess. `None` sends a number as it was recorded.
+    pub(super) sources: BTreeMap<Slot, Option<Origin>>,
+    /// The reads for which no source of an id shows the visit's own names.
+    pub(super) unverified: BTreeSet<usize>,
 }
 
 /// A value that an answer gives, and a later request takes.
@@ -40,6 +44,8 @@ pub(super) struct Variable {
     /// The request whose answer has it.
     pub(super) request: usize,
     pub(super) locator: Locator,
+    /// Other places in the same answer that later requests may have taken the value from.
+    pub(super) rivals: Vec<Locator>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -60,15 +66,7 @@ pub(super) struct PlannedRequest {
     pub(super) entry: Entry,
     pub(super) is_write: bool,
     pub(super) places: Vec<(Place, Vec<Template>)>,
-    numbers: Vec<(NumberKey, Options)>,
-}
-
-/// The ways to fill in a short number: from one of several answers, or as it was recorded.
-#[derive(Debug, Clone, Copy)]
-struct Options {
-    count: usize,
-    /// Whether it is an id that no answer has under the same noun. The last option then sends it as it was recorded.
-    is_guess: bool,
+    pub(super) numbers: Vec<Number>,
 }
 
 #[derive(Debug, Clone)]
@@ -79,7 +77,9 @@ pub(super) struct Plan {
     pub(super) fresh: Vec<String>,
     /// The names of the cookies that are sent as they were recorded. A visit adds any other that it is given, as a browser does.
     pub(super) recorded_cookies: BTreeSet<String>,
-    choices: Choices,
+    pub(super) choices: Choices,
+    /// Whether the rivals that remain have had the value of their variable in every sample.
+    pub(super) is_sampled: bool,
 }
 
 impl Template {
@@ -140,6 +140,12 @@ impl PlannedRequest {
         substitutes.filter_map(|(_, it)| if let Substitute::Fresh(value) = it { Some(value) } else { None })
     }
 
+    /// Whether it has an idempotency key that differs in each visit.
+    pub(super) fn has_idempotency_key(&self) -> bool {
+        let is_fresh = |(_, substitute): &(_, Substitute)| matches!(substitute, Substitute::Fresh(_));
+        self.templates().any(|it| names_idempotency_key(&it.part.name) && it.substitutes.iter().any(is_fresh))
+    }
+
     /// The values that it probably makes up.
     fn guess_fresh(&self) -> Vec<String> {
         let request = &self.entry.request;
@@ -156,7 +162,7 @@ impl PlannedRequest {
         let is_made_up = |template: &&Template| {
             let Part { text, role, name, .. } = &template.part;
             let is_name = *role == Role::Field && names_text(name) && (!is_number(text) || name == "id");
-            is_name || is_uuid(text) || is_new_key(template) || name.eq_ignore_ascii_case("idempotency-key")
+            is_name || is_uuid(text) || is_new_key(template) || names_idempotency_key(name)
         };
 
         let made_up = self.templates().filter(|template| template.may_be_fresh()).filter(is_made_up);
@@ -178,31 +184,6 @@ fn candidates(text: &str) -> Vec<&str> {
     all
 }
 
-/// The short numbers in a part, each with the name of its field.
-fn short_numbers(part: &Part) -> Vec<(Range<usize>, String)> {
-    let is_short = |word: &str| is_number(word) && word.len() < LONG_DIGITS;
-    if is_short(&part.text) {
-        return vec![(0..part.text.len(), part.name.clone())];
-    }
-
-    // As in a query of GraphQL, a URL, or JSON inside a parameter.
-    let mut found = Vec::new();
-    let words: BTreeSet<&str> =
-        part.text.split(|char: char| !char.is_alphanumeric()).filter(|it| is_short(it)).collect();
-    for place in words.into_iter().flat_map(|word| occurrences(&part.text, word)) {
-        let before = &part.text[..place.start];
-        let name = before.trim_end_matches(|char: char| "\"':=/ ".contains(char));
-        let name = name.rsplit(|char: char| !char.is_alphabetic() && char != '_').next().unwrap_or_default();
-
-        if names_id(name) || before.ends_with('/') && !name.is_empty() {
-            found.push((place, name.to_owned()));
-        } else if names_id(&part.name) && part.text.chars().all(|char| char == ',' || char.is_ascii_digit()) {
-            found.push((place, part.name.clone()));
-        }
-    }
-    found
-}
-
 impl Plan {
     pub(super) fn new(recording: &Recording, choices: &Choices) -> Self {
         let requests = recording.entries.iter().map(PlannedRequest::new).collect();
@@ -220,6 +201,7 @@ impl Plan {
             fresh: Vec::new(),
             recorded_cookies,
             choices: choices.clone(),
+            is_sampled: false,
         };
 
         // Fresh names are those that no answer has given, and they in turn label the elements in which answers give values.
@@ -289,17 +271,16 @@ impl Plan {
                     }
                 }
 
-                for (place, name) in short_numbers(&part).into_iter().filter(|_| part.role != Role::Cookie) {
-                    let own_noun = Some(noun(&name)).filter(|noun| !noun.is_empty());
-                    let key =
-                        (own_noun.unwrap_or_else(|| collection.clone()), part.text[place.clone()].to_owned());
-                    let is_id = part.role == Role::Segment || names_id(&name);
+                if part.role != Role::Cookie {
+                    for (place, name) in short_numbers(&part) {
+                        let slot = Slot { request: index, position: numbers.len() };
+                        let number = Number::new(slot, &part, place.clone(), name, &collection);
+                        let number = self.carry_number(number, &sources[..index], &mut known_numbers);
 
-                    let decide = || self.number(&key, is_id, &sources[..index]);
-                    let (variable, options) = *known_numbers.entry(key.clone()).or_insert_with(decide);
-                    numbers.push((key, options));
-                    if let Some(variable) = variable {
-                        template.substitute(place, Substitute::Variable(variable));
+                        if let Some(variable) = number.variable {
+                            template.substitute(place, Substitute::Variable(variable));
+                        }
+                        numbers.push(number);
                     }
                 }
             }
@@ -309,12 +290,18 @@ impl Plan {
         }
     }
 
-    fn add_variable(&mut self, request: usize, source: Source, recorded: &str) -> usize {
+    pub(super) fn add_variable(&mut self, request: usize, source: Source, recorded: &str) -> usize {
         let known =
             self.variables.iter().position(|it| it.request == request && it.locator == source.locator);
         known.unwrap_or_else(|| {
             let Source { name, locator, .. } = source;
-            self.variables.push(Variable { name, recorded: recorded.to_owned(), request, locator });
+            self.variables.push(Variable {
+                name,
+                recorded: recorded.to_owned(),
+                request,
+                locator,
+                rivals: Vec::new(),
+            });
             self.variables.len() - 1
         })
     }
@@ -329,36 +316,6 @@ impl Plan {
         let (request, source) =
             earlier.iter().enumerate().find_map(|(index, it)| Some((index, it.of_word(word)?)))?;
         Some(self.add_variable(request, source, word))
-    }
-
-    /// The variable of a short number, if it gets one.
-    fn number(&mut self, key: &NumberKey, is_id: bool, earlier: &[Sources<'_>]) -> (Option<usize>, Options) {
-        let (noun, digits) = key;
-        if self.choices.fixed.contains(digits) || self.choices.fresh.contains(digits) {
-            return (None, Options { count: 1, is_guess: false });
-        }
-
-        let mut found = Vec::new();
-        for (index, sources) in earlier.iter().enumerate() {
-            found.extend(sources.of_number(digits).into_iter().map(|source| (index, source)));
-        }
-
-        // In a new database all ids are 1. The first answer with the right noun has created the object. Without one, guess the latest write.
-        let rank = |(index, source): &(usize, Source)| {
-            let is_related = source.noun == *noun;
-            let order = if is_related { *index } else { earlier.len() - index };
-            (!is_related, !self.requests[*index].is_write, order)
-        };
-        found.sort_by_key(rank);
-
-        let is_related = found.first().is_some_and(|(_, source)| source.noun == *noun);
-        let mut options: Vec<_> = found.into_iter().take(3).map(Some).collect();
-        options.insert(if is_id || is_related { options.len() } else { 0 }, None);
-
-        let offered = Options { count: options.len(), is_guess: is_id && !is_related };
-        let chosen =
-            options.into_iter().nth(self.choices.sources.get(key).copied().unwrap_or_default()).flatten();
-        (chosen.map(|(request, source)| self.add_variable(request, source, digits)), offered)
     }
 
     /// Other choices that could make this request work. `is_conflict` says that it may have failed because it was sent before.
@@ -389,21 +346,7 @@ impl Plan {
             (guessed.len() > 1).then(|| with(&|it| it.fixed.extend(guessed.iter().copied().cloned()))),
         );
 
-        // A form may have several ids of things that exist already, and fails as long as one of them is wrong.
-        let guesses = || request.numbers.iter().filter(|(_, options)| options.is_guess);
-        let as_recorded = || guesses().map(|(key, options)| (key.clone(), options.count - 1));
-
-        let mut sources = Vec::new();
-        for (key, options) in &request.numbers {
-            sources
-                .extend((0..options.count).map(|rank| with(&|it| _ = it.sources.insert(key.clone(), rank))));
-        }
-        sources.insert(
-            if guesses().count() > 1 { 0 } else { sources.len() },
-            with(&|it| it.sources.extend(as_recorded())),
-        );
-        sources
-            .retain(|choices| choices.sources.values().sum::<usize>() > self.choices.sources.values().sum());
+        let sources = self.other_sources(index);
 
         let last_segment = request.templates().filter(|it| it.part.role == Role::Segment).last();
         let is_value = |it: &&Template| it.part.role == Role::Field || Some(*it) == last_segment;
@@ -440,10 +383,29 @@ impl Plan {
         reads.filter(|index| gives_value(*index) || !is_repeated(*index)).collect()
     }
 
-    /// The method and the recorded path of a request. Its query may have credentials, and is left out.
+    /// The position of the write before a request, if there is one.
+    pub(super) fn write_before(&self, index: usize) -> Option<usize> {
+        self.requests[..index].iter().rposition(|request| request.is_write)
+    }
+
     pub(super) fn line(&self, index: usize) -> String {
-        let request = &self.requests[index].entry.request;
-        format!("{} {}", request.method, firedrill::say::shortened(request.path(), 80))
+        request_line(&self.requests[index].entry.request)
+    }
+
+    /// How identities and breakpoints name a request. It has no number and no id, so it outlasts edits and new recordings.
+    pub(super) fn label(&self, index: usize) -> String {
+        let planned = &self.requests[index];
+        let (_, target) =
+            planned.places.iter().find(|(place, _)| *place == Place::Target).expect("it has one");
+
+        let mut label = format!("{} ", planned.entry.request.method);
+        for Template { part, substitutes } in target.iter().take_while(|it| it.part.raw != "?") {
+            let is_id =
+                is_number(&part.text) || words::is_opaque(&part.text) && part.text.contains(char::is_numeric);
+            let varies = part.role == Role::Segment && (is_id || !substitutes.is_empty());
+            label.push_str(if varies { "*" } else { &part.raw });
+        }
+        operation(&planned.entry.request).map(|operation| format!("{label} {operation}")).unwrap_or(label)
     }
 
     /// How messages refer to a request.

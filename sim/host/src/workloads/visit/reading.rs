@@ -10,6 +10,7 @@ use serde_json::Value;
 use super::locator::scalar;
 use super::plan::Plan;
 use super::session::Session;
+use super::transcript::Transcript;
 use super::words::{is_number, is_uuid, occurrences, tagged_words, tags};
 use crate::workloads::http::Response;
 use crate::workloads::io::NoAnswer;
@@ -46,6 +47,8 @@ pub(super) struct Reading {
     pub(super) names: BTreeSet<(String, String)>,
     /// Whether some of those are of other visits.
     pub(super) is_shared: bool,
+    /// The read that it was made from, if it is part of a view.
+    pub(super) transcript: Option<Transcript>,
 }
 
 #[derive(Clone, Copy)]
@@ -62,8 +65,22 @@ struct Reader<'a> {
     reading: Reading,
 }
 
+/// The last name in a path. That is also what `ignore` takes.
+pub(super) fn field_name(path: &str) -> String {
+    let last = path.rsplit('.').next().unwrap_or(path);
+    last.split('[').find(|name| !name.is_empty()).unwrap_or(last).trim_end_matches(']').replace(TAG, "")
+}
+
 impl Reading {
-    pub(super) fn unanswered(why: NoAnswer) -> Self {
+    pub(super) fn of_transcript(transcript: Transcript, plan: &Plan, session: &Session) -> Self {
+        let reading = match &transcript.answer {
+            Ok(response) => Self::of(response, plan, session),
+            Err(why) => Self::unanswered(*why),
+        };
+        Self { transcript: Some(transcript), ..reading }
+    }
+
+    fn unanswered(why: NoAnswer) -> Self {
         let fact = Fact { values: vec![why.text().to_owned()], ..Fact::default() };
         Self { facts: BTreeMap::from([(STATUS.to_owned(), fact)]), ..Self::default() }
     }

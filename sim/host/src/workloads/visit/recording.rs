@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use firedrill::say::shortened;
 use firedrill::scenario::stack::VisitKeys;
 
 use crate::workloads::http::{Request, Response};
@@ -9,6 +10,7 @@ use crate::workloads::io::Captured;
 
 /// The learning plays the start of the visit twice for each write, so its cost grows with the square of this.
 pub(super) const REQUESTS_MAX: usize = 200;
+pub(super) const PATH_CHARS_MAX: usize = 80;
 
 const STATIC_EXTENSIONS: [&str; 18] = [
     "css",
@@ -47,6 +49,8 @@ const DROPPED_HEADERS: [&str; 10] = [
 ];
 const CACHE_HEADERS: [&str; 2] = ["if-none-match", "if-modified-since"];
 
+const FAILED: &str = "failed requests";
+
 /// Words in the path of a `GET` that changes something.
 const CHANGING_WORDS: [&str; 3] = ["delete", "remove", "toggle"];
 const LOGOUT_WORDS: [&str; 4] = ["logout", "signout", "sign_out", "sign-out"];
@@ -67,6 +71,8 @@ pub(super) struct Recording {
     pub(super) left_out: BTreeMap<&'static str, usize>,
     /// The patterns of `reads`, `writes` and `skip` that a request has matched.
     pub(super) matched: BTreeSet<String>,
+    /// The writes that got a server error or no answer, each as `POST /orders gets status 502`. They are not played.
+    pub(super) failed_writes: Vec<String>,
 }
 
 /// Why there is no recording.
@@ -115,6 +121,34 @@ fn is_write(request: &Request, response: &Response, keys: &VisitKeys) -> bool {
         || !["GET", "HEAD", "PROPFIND", "REPORT", "QUERY"].contains(&request.method.as_str())
 }
 
+/// The method and the path of a request, with the operation of an RPC. Its query may have credentials, and is left out.
+pub(super) fn request_line(request: &Request) -> String {
+    let line = format!("{} {}", request.method, shortened(request.path(), PATH_CHARS_MAX));
+    operation(request).map(|operation| format!("{line} {operation}")).unwrap_or(line)
+}
+
+/// What tells the requests of GraphQL or JSON-RPC apart, which all have one path.
+pub(super) fn operation(request: &Request) -> Option<String> {
+    let body = serde_json::from_slice::<serde_json::Value>(&request.body).ok()?;
+
+    let name = match body["query"].as_str() {
+        Some(query) => query.split_once('{')?.1.trim_start(),
+        None if body.get("params").is_some() || body.get("jsonrpc").is_some() => body["method"].as_str()?,
+        None => return None,
+    };
+    let name = name.split(|char: char| !char.is_alphanumeric() && !"_.".contains(char)).next()?;
+    (!name.is_empty()).then(|| name.to_owned())
+}
+
+fn describe_failure(request: &Request, response: &Response) -> String {
+    let outcome = match response.status {
+        0 => "no answer".to_owned(),
+        200..300 => "an error".to_owned(),
+        status => format!("status {status}"),
+    };
+    format!("`{}` gets {outcome}", request_line(request))
+}
+
 impl Recording {
     pub(super) fn of_command(captured: Vec<Captured>, keys: &VisitKeys) -> Result<Self, Unusable> {
         let port = keys.port.unwrap_or(captured[0].port);
@@ -127,7 +161,19 @@ impl Recording {
                 recording.leave_out("other ports");
             }
         }
+
+        // A command has run against this very stack, so the write would fail in every visit.
+        if !recording.failed_writes.is_empty() {
+            return Err(recording.refuse_failed_writes());
+        }
         recording.finish()
+    }
+
+    fn refuse_failed_writes(&self) -> Unusable {
+        Unusable::new(
+            format!("has a write that fails: {}", self.failed_writes.join(", ")),
+            "make it succeed without faults, or leave it out with `skip`",
+        )
     }
 
     pub(super) fn leave_out(&mut self, reason: &'static str) {
@@ -138,11 +184,15 @@ impl Recording {
         let patterns = keys.reads.iter().chain(&keys.writes).chain(&keys.skip);
         self.matched.extend(patterns.filter(|pattern| matches(pattern, &request)).cloned());
 
+        let is_write = is_write(&request, &response, keys);
         if let Some(reason) = self.reason_to_leave_out(&request, &response, keys) {
+            let failure = describe_failure(&request, &response);
+            if is_write && reason == FAILED && !self.failed_writes.contains(&failure) {
+                self.failed_writes.push(failure);
+            }
             return self.leave_out(reason);
         }
 
-        let is_write = is_write(&request, &response, keys);
         request.headers.0.retain(|(name, _)| {
             let name = name.to_ascii_lowercase();
             let is_of_cache = !is_write && CACHE_HEADERS.contains(&name.as_str());
@@ -174,7 +224,7 @@ impl Recording {
         } else if response.status == 101 || content_type.contains("event-stream") {
             Some("streams")
         } else if response.status < 200 || response.status >= 500 {
-            Some("failed requests")
+            Some(FAILED)
         } else if request.method == "GET" && looks_static && !is_uploaded && !is_asked_for {
             Some("static files")
         } else {
@@ -182,7 +232,18 @@ impl Recording {
         }
     }
 
-    pub(super) fn finish(self) -> Result<Self, Unusable> {
+    pub(super) fn finish(mut self) -> Result<Self, Unusable> {
+        // A visit may try a write that has to be refused, but not only such writes.
+        let is_refused = |entry: &Entry| entry.response.status >= 400 || entry.response.reports_error();
+        let writes = self.entries.iter().filter(|entry| entry.is_write);
+        if writes.clone().all(is_refused) {
+            let refusals = writes.map(|entry| describe_failure(&entry.request, &entry.response));
+            self.failed_writes.extend(refusals);
+            if !self.failed_writes.is_empty() {
+                return Err(self.refuse_failed_writes());
+            }
+        }
+
         let count = self.entries.len();
         if count == 0 {
             let reasons: Vec<&str> = self.left_out.keys().copied().collect();

@@ -1,14 +1,16 @@
 //! One visit: its fresh names, the values that its answers have given, and its cookies.
 
-use std::cell::Cell;
-use std::collections::BTreeMap;
+use std::cell::{Cell, RefCell, RefMut};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 use firedrill_world::Duration;
 
-use super::locator::Field;
+use super::locator::{Field, Locator};
 use super::parts::{Place, Role};
 use super::plan::{Plan, Substitute, Template};
-use super::words::{is_number, is_uuid, tag};
+use super::transcript::Transcript;
+use super::words::{is_number, is_uuid, names_idempotency_key, tag};
 use crate::workloads::http::{Headers, Request, Response};
 use crate::workloads::io::{Framing, Io, NoAnswer, Outgoing};
 
@@ -24,26 +26,38 @@ pub(super) struct Server<'a> {
     /// The pause between two requests of a visit.
     pub(super) every: Duration,
     sessions: Cell<u32>,
+    /// By the position of each write.
+    tallies: RefCell<BTreeMap<usize, Tally>>,
+}
+
+/// How often one write has been done, by all visits together.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Tally {
+    /// How often it may have been done.
+    pub(super) sent: u64,
+    /// How often it has to have been done.
+    pub(super) acknowledged: u64,
 }
 
 #[derive(Debug, Clone)]
 pub(super) struct Session {
     number: u32,
+    /// Takes the place of `number` in idempotency keys.
+    attempt: u32,
     pub(super) tag: String,
     /// The value of each variable of the plan, once an answer has given it.
     pub(super) values: Vec<Option<String>>,
     cookies: BTreeMap<String, String>,
+    /// The rivals that have differed from their variables, by the positions of the variable and of the rival.
+    pub(super) differing_rivals: BTreeSet<(usize, usize)>,
 }
 
 /// What came of one request.
 #[derive(Debug)]
-pub(super) enum Step {
-    Unanswered(NoAnswer),
-    Answered {
-        response: Response,
-        /// The name of a variable that the answer should have given.
-        lacks: Option<String>,
-    },
+pub(super) struct Step {
+    pub(super) transcript: Transcript,
+    /// The name of a variable that the answer should have given.
+    pub(super) lacks: Option<String>,
 }
 
 impl<'a> Server<'a> {
@@ -54,21 +68,43 @@ impl<'a> Server<'a> {
         patience: Duration,
         every: Duration,
     ) -> Self {
-        Self { io, service, port, patience, every, sessions: Cell::new(0) }
+        Self {
+            io,
+            service,
+            port,
+            patience,
+            every,
+            sessions: Cell::new(0),
+            tallies: RefCell::new(BTreeMap::new()),
+        }
+    }
+
+    fn next_number(&self) -> u32 {
+        self.sessions.set(self.sessions.get() + 1);
+        self.sessions.get()
+    }
+
+    pub(super) fn tally(&self, write: usize) -> RefMut<'_, Tally> {
+        RefMut::map(self.tallies.borrow_mut(), |tallies| tallies.entry(write).or_default())
+    }
+
+    pub(super) fn reset_tallies(&self) {
+        self.tallies.take();
     }
 
     pub(super) fn begin_session(&self, plan: &Plan) -> Session {
-        let number = self.sessions.get() + 1;
-        self.sessions.set(number);
+        let number = self.next_number();
         Session {
             number,
+            attempt: number,
+            differing_rivals: BTreeSet::new(),
             tag: tag(number),
             values: vec![None; plan.variables.len()],
             cookies: BTreeMap::new(),
         }
     }
 
-    async fn send_once(&self, request: &Request) -> Result<Response, NoAnswer> {
+    async fn send_once(&self, request: &Request, label: Option<String>) -> Result<Response, NoAnswer> {
         let is_head = request.method == "HEAD";
         let outgoing = Outgoing {
             service: self.service.clone(),
@@ -76,6 +112,7 @@ impl<'a> Server<'a> {
             bytes: request.to_bytes(),
             framing: Framing::Http { is_head },
             timeout: self.patience,
+            label,
         };
 
         let answer = self.io.send(outgoing).await?;
@@ -83,10 +120,10 @@ impl<'a> Server<'a> {
     }
 
     /// The learning and the audit send many requests at once, and must not be judged by a rate limit.
-    pub(super) async fn send(&self, request: &Request) -> Result<Response, NoAnswer> {
+    pub(super) async fn send(&self, request: &Request, label: Option<String>) -> Result<Response, NoAnswer> {
         let since = self.io.now();
         loop {
-            let answer = self.send_once(request).await;
+            let answer = self.send_once(request, label.clone()).await;
             let is_throttled = answer.as_ref().is_ok_and(|response| response.status == 429);
             if !is_throttled || self.io.is_working() || !self.io.back_off(since, THROTTLED_FOR).await {
                 return answer;
@@ -95,25 +132,30 @@ impl<'a> Server<'a> {
     }
 }
 
+/// What the visit with this number sends for a recorded value that is fresh.
+fn spell(value: &str, number: u32) -> String {
+    if is_uuid(value) {
+        return format!("{}{number:08x}", &value[..value.len() - 8]);
+    }
+    if is_number(value) {
+        return format!("{}{number:05}", value.trim_start_matches('0').max("1"));
+    }
+
+    // An address keeps its domain, and a file its extension.
+    let is_file = |dot: &usize| (2..=5).contains(&(value.len() - dot)) && !value.contains([' ', '/']);
+    let end = value.find('@').or_else(|| value.rfind('.').filter(is_file)).filter(|end| *end > 0);
+    let (start, rest) = value.split_at(end.unwrap_or(value.len()));
+
+    // In the host of a URL, a tag would name another host.
+    let lacks_path = value.split_once("://").is_some_and(|(_, address)| !address.contains('/'));
+    let separator = if lacks_path && rest.is_empty() { "/" } else { "" };
+    format!("{start}{separator}{}{rest}", tag(number))
+}
+
 impl Session {
     /// What this visit sends for a recorded value that is fresh.
     pub(super) fn spell(&self, value: &str) -> String {
-        if is_uuid(value) {
-            return format!("{}{:08x}", &value[..value.len() - 8], self.number);
-        }
-        if is_number(value) {
-            return format!("{}{:05}", value.trim_start_matches('0').max("1"), self.number);
-        }
-
-        // An address keeps its domain, and a file its extension.
-        let is_file = |dot: &usize| (2..=5).contains(&(value.len() - dot)) && !value.contains([' ', '/']);
-        let end = value.find('@').or_else(|| value.rfind('.').filter(is_file)).filter(|end| *end > 0);
-        let (start, rest) = value.split_at(end.unwrap_or(value.len()));
-
-        // In the host of a URL, a tag would name another host.
-        let lacks_path = value.split_once("://").is_some_and(|(_, address)| !address.contains('/'));
-        let separator = if lacks_path && rest.is_empty() { "/" } else { "" };
-        format!("{start}{separator}{}{rest}", self.tag)
+        spell(value, self.number)
     }
 
     /// `None` if the request takes a value that the visit does not have.
@@ -149,6 +191,9 @@ impl Session {
         for (place, substitute) in substitutes {
             text.push_str(&part.text[copied..place.start]);
             match substitute {
+                Substitute::Fresh(value) if names_idempotency_key(&part.name) => {
+                    text.push_str(&spell(value, self.attempt));
+                }
                 Substitute::Fresh(value) => text.push_str(&self.spell(value)),
                 Substitute::Variable(variable) => match &self.values[*variable] {
                     Some(value) => text.push_str(value),
@@ -197,7 +242,19 @@ impl Session {
         let mut lacks = None;
         for position in wanted {
             let variable = &plan.variables[position];
-            let value = variable.locator.find(response, json.as_ref(), &|name| self.spell(name));
+            let number = self.number;
+            let find = |locator: &Locator| locator.find(response, json.as_ref(), &|name| spell(name, number));
+            let mut value = find(&variable.locator);
+
+            for (rival, locator) in variable.rivals.iter().enumerate() {
+                if value.is_some() && find(locator) != value {
+                    self.differing_rivals.insert((position, rival));
+                    // Either value could be the id of another visit's object.
+                    if plan.is_sampled {
+                        value = None;
+                    }
+                }
+            }
 
             // The cookie has another name in this installation, so the recorded one does no harm.
             let is_renamed = sets_other_cookie && matches!(variable.locator.field, Field::Cookie { .. });
@@ -217,20 +274,38 @@ impl Session {
             .all(|(variable, value)| variable.request != index || value.is_some())
     }
 
+    /// Whether an answer has had different values at two places from which an id may come.
+    pub(super) fn is_ambiguous(&self, plan: &Plan) -> bool {
+        plan.is_sampled && !self.differing_rivals.is_empty()
+    }
+
+    /// Forgets what these requests have given, so that they can be sent again as a new attempt.
+    pub(super) fn rewind(&mut self, server: &Server<'_>, plan: &Plan, requests: &RangeInclusive<usize>) {
+        for (variable, value) in plan.variables.iter().zip(&mut self.values) {
+            if requests.contains(&variable.request) {
+                *value = None;
+            }
+        }
+        self.attempt = server.next_number();
+    }
+
     /// Sends the next request of the visit.
     pub(super) async fn step(&mut self, server: &Server<'_>, plan: &Plan, index: usize) -> Step {
         let request = self.render(plan, index).expect("a visit ends when it lacks a value");
+        let label = server.io.is_working().then(|| plan.label(index));
+        let answer = server.send(&request, label).await;
 
-        match server.send(&request).await {
-            Err(why) => Step::Unanswered(why),
-            Ok(response) => {
-                // An error page may have a number in the same place.
-                let is_error =
-                    response.status >= 400 && response.status != plan.requests[index].entry.response.status;
-                let lacks =
-                    self.absorb(plan, &response, |it| !is_error && plan.variables[it].request == index);
-                Step::Answered { response, lacks }
-            }
+        if plan.requests[index].is_write && answer != Err(NoAnswer::NotSent) {
+            server.tally(index).sent += 1;
         }
+
+        let mut lacks = None;
+        if let Ok(response) = &answer {
+            // An error page may have a number in the same place.
+            let is_error =
+                response.status >= 400 && response.status != plan.requests[index].entry.response.status;
+            lacks = self.absorb(plan, response, |it| !is_error && plan.variables[it].request == index);
+        }
+        Step { transcript: Transcript { request, answer }, lacks }
     }
 }

@@ -2,10 +2,11 @@
 
 use serde_json::Value;
 
-use super::locator::{Context, Field, Locator, Step, has_string, scalar, unescaped};
+use super::locator::{Context, Field, Locator, Step, scalar, unescaped};
 use super::parts::percent_decode;
 use super::recording::Entry;
 use super::words::{is_number, is_opaque, name_words, names_credential, names_id, noun, occurrences};
+use crate::workloads::http::has_string;
 
 /// Headers whose values no client sends back.
 const PLAIN_HEADERS: [&str; 8] =
@@ -161,6 +162,12 @@ impl<'a> Sources<'a> {
                     found.push(Source { noun: noun(name), ..self.within(source, text, place) });
                 }
             }
+
+            // It has no noun, because most choices of a form are constants.
+            let choice = occurrences(text, number).find(|place| is_value_of_choice(text, place.start));
+            found.extend(
+                choice.map(|place| Source { noun: String::new(), ..self.within(source, text, place) }),
+            );
         }
         found
     }
@@ -171,6 +178,17 @@ impl<'a> Sources<'a> {
         source.locator.within = Some(Context::of(text, place, self.fresh));
         source
     }
+}
+
+/// Whether the `value` of an option, a checkbox or a radio button begins at `start` in a page.
+fn is_value_of_choice(page: &str, start: usize) -> bool {
+    let (before, after) = page.split_at(start);
+    let Some((_, opening)) = before.rsplit_once('<') else { return false };
+    let rest = after.split('>').next().unwrap_or_default();
+
+    let is_input = opening.starts_with("input")
+        && ["checkbox", "radio"].iter().any(|kind| opening.contains(kind) || rest.contains(kind));
+    opening.trim_end_matches(['"', '\'']).ends_with(" value=") && (opening.starts_with("option") || is_input)
 }
 
 fn is_slug_of(word: &str, name: &str) -> bool {

@@ -157,6 +157,10 @@ pub(super) fn names_text(name: &str) -> bool {
     ends_with_one_of(name, &NAMES) && !names_credential(name)
 }
 
+pub(super) fn names_idempotency_key(name: &str) -> bool {
+    name.to_ascii_lowercase().contains("idempoten")
+}
+
 pub(super) fn names_credential(name: &str) -> bool {
     let words = name_words(name);
     let joined = words.concat();

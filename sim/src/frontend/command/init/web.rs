@@ -60,7 +60,7 @@ impl<'a> Workload<'a> {
         };
 
         section
-            + "\n[fuzz]\n# A campaign is INCOMPLETE if a kind of fault has struck, and nothing would have noticed a failure after it.\nrequire_judged = true\n"
+            + "\n[fuzz]\n# A campaign is INCOMPLETE if a kind of fault has struck, and nothing would have noticed a failure after it.\nmust_judge = \"played\"\n"
     }
 
     pub(super) fn script(self, service: &str, port: u16) -> Option<Template> {

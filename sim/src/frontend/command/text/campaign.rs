@@ -13,6 +13,7 @@ use crate::frontend::command::json;
 use crate::frontend::command::shell::quoted;
 use crate::frontend::command::warnings::is_under_test_harness;
 use crate::model::record::Conclusion;
+use crate::model::record::ShownExchange;
 use crate::model::text::say::{self, count, span};
 use crate::output::promises::PromiseTable;
 use crate::output::results::Format;
@@ -157,6 +158,9 @@ impl Page<'_> {
             let label = paint(FAINT, format!("{label:<width$}", width = INDENT - 4));
             writeln!(f, "    {label}{}", hanging(value, INDENT, cells))
         };
+        for (label, text) in failed.found.iter().flat_map(|found| ShownExchange::facts(&found.exchanges)) {
+            line(label, &paint(STRONG, text).to_string())?;
+        }
         if let Some(found) = &failed.found
             && let Some(needs) = &found.needs
         {
@@ -278,6 +282,9 @@ impl Page<'_> {
                 if let partly @ 1.. = report.survival.partly_tried() {
                     cells += &format!(", {partly} of them partly tried");
                 }
+                if let Some(progress) = report.survival.describe_unplayed().filter(|_| report.is_whole()) {
+                    cells += &format!("; {progress}");
+                }
                 format!("{drills}, {}{}{}{cells}{cut_off}", report.basis.held(), goals(result), known(result))
             }
             Conclusion::Incomplete | Conclusion::Stale => {
@@ -294,11 +301,8 @@ impl Page<'_> {
                     "no drill was played to its end".to_owned()
                 } else if report.lacks_crash_points() {
                     format!("nothing failed in {drills}, but not every crash point was tried")
-                } else if let Some(cells) = report.unjudged_cells() {
-                    format!(
-                        "nothing failed in {drills}, but {} could not be judged, and the file has `require_judged`",
-                        plural(cells, "cell")
-                    )
+                } else if let Some(why) = report.lack_of_judgement() {
+                    format!("nothing failed in {drills}, but {why}")
                 } else if report.basis.unchecked() > 0
                     || (report.missed.is_empty() && report.has_complete_drill())
                 {

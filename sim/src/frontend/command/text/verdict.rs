@@ -8,7 +8,7 @@ use crate::analysis::backend::Outcome;
 use crate::frontend::command::called::{divergence_advice, is_test};
 use crate::frontend::command::played::Played;
 use crate::model::record::basis::Skipped;
-use crate::model::record::{BrokenRule, Conclusion, Record};
+use crate::model::record::{BrokenRule, Conclusion, Record, ShownExchange};
 use crate::model::scenario::RESUMES;
 use crate::model::scenario::stack::SETUP;
 use crate::model::text::inert;
@@ -236,6 +236,9 @@ fn broken(f: &mut fmt::Formatter<'_>, played: &Played, violation: &BrokenRule, c
     if !is_in_headline {
         lines.push(("violation", violation.headline()));
     }
+
+    let exchanges = ShownExchange::facts(violation.exchanges());
+    lines.extend(exchanges.into_iter().map(|(label, text)| (label, paint(STRONG, text).to_string())));
 
     let mut when = moment(violation.at_us);
     let limit_us = record.recovers_within_us;

@@ -36,6 +36,17 @@ const PATH: Key = key("path", Kind::TEXTS, "Directories to prepend to the PATH o
 const SETUP: Key =
     key("setup", Kind::TEXT, "A shell command that runs first, such as one that creates an account.");
 
+const CARRY: &[Key] = &[
+    need("request", Kind::count(2, 200), "The number of the request that sends the id."),
+    need(
+        "field",
+        Kind::TEXT,
+        "The name of the id in that request. In a path, it is the segment before the id.",
+    ),
+    need("from", Kind::count(1, 199), "The number of the request whose answer gives the id."),
+    key("source", Kind::TEXT, "The name of the id in that answer [default: the likeliest]."),
+];
+
 pub(super) const VISIT: &[Key] = &[
     key("har", Kind::TEXT, "A HAR file with one visit, as a browser, Playwright or mitmproxy saves it."),
     key(
@@ -67,6 +78,11 @@ pub(super) const VISIT: &[Key] = &[
         "Recorded values that have to differ in each visit, besides those that are learned.",
     ),
     key("fixed", Kind::TEXTS, "Recorded values that are always sent as they are."),
+    key(
+        "carry",
+        Kind::tables(CARRY),
+        "Corrects where an id comes from, as in [{ request = 4, field = \"id\", from = 2 }]. `run` shows the short ids that each request takes.",
+    ),
     key("ignore", Kind::TEXTS, "Fields of answers that are not judged, by their names."),
     key(
         "every",
@@ -171,7 +187,18 @@ pub struct VisitKeys {
     pub writes: Vec<String>,
     pub fresh: Vec<String>,
     pub fixed: Vec<String>,
+    pub carry: Vec<Carry>,
     pub ignore: Vec<String>,
+}
+
+/// An entry of `carry` in `[visit]`. Requests count from 1.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[expect(missing_docs, reason = "the keys of the entry")]
+pub struct Carry {
+    pub request: usize,
+    pub field: String,
+    pub from: usize,
+    pub source: Option<String>,
 }
 
 /// `[jobs]`
@@ -205,6 +232,7 @@ pub enum BuiltInCheck {
     WritesLast,
     WritesAreWhole,
     WritesAppearOnce,
+    UserReturns,
     NoStuckJob,
     NoLostJob,
     NoDuplicatedJob,
@@ -219,6 +247,7 @@ impl BuiltInCheck {
             Self::WritesLast => "acknowledged writes last",
             Self::WritesAreWhole => "an unacknowledged write is whole or absent",
             Self::WritesAppearOnce => "no write appears twice",
+            Self::UserReturns => "an interrupted user can write again",
             Self::NoStuckJob => "no job is stuck",
             Self::NoLostJob => "no job is lost",
             Self::NoDuplicatedJob => "no job is done twice",
@@ -232,7 +261,7 @@ impl Load {
         use BuiltInCheck::*;
 
         let Self::Jobs(jobs) = self else {
-            return vec![NewVisit, WritesLast, WritesAreWhole, WritesAppearOnce];
+            return vec![NewVisit, WritesLast, WritesAreWhole, WritesAppearOnce, UserReturns];
         };
         let mut checks = vec![NoStuckJob];
         checks.extend((!jobs.may_lose).then_some(NoLostJob));
@@ -251,6 +280,21 @@ fn list(fields: &Fields<'_>, name: &str, problems: &mut Problems) -> Vec<String>
     all.into_iter().flatten().map(|(text, _)| text.to_owned()).collect()
 }
 
+fn carry(fields: &Fields<'_>, problems: &mut Problems) -> Vec<Carry> {
+    let mut entries = Vec::new();
+    for (span, table) in fields.tables("carry", problems) {
+        let entry = Fields::open(table, CARRY, "an entry of `carry`", span, problems);
+        let [request, from] =
+            ["request", "from"].map(|key| entry.count(key, problems).and_then(|it| it.try_into().ok()));
+        let [field, source] = ["field", "source"].map(|key| entry.text(key, problems).map(str::to_owned));
+
+        if let (Some(request), Some(field), Some(from)) = (request, field, from) {
+            entries.push(Carry { request, field, from, source });
+        }
+    }
+    entries
+}
+
 fn visit_keys(fields: &Fields<'_>, span: Span, problems: &mut Problems) -> Option<VisitKeys> {
     let recorded = match super::read::either(fields, ["har", "command"], span, problems)?.key.as_str() {
         "har" => Recorded::Har(unparsed(fields, "har", problems)?),
@@ -266,6 +310,7 @@ fn visit_keys(fields: &Fields<'_>, span: Span, problems: &mut Problems) -> Optio
         writes: list(fields, "writes", problems),
         fresh: list(fields, "fresh", problems),
         fixed: list(fields, "fixed", problems),
+        carry: carry(fields, problems),
         ignore: list(fields, "ignore", problems),
     })
 }
@@ -275,6 +320,12 @@ impl Stack {
     #[doc(hidden)]
     pub fn built_in_on(&self, host: HostIx) -> Option<&BuiltIn> {
         self.built_in.iter().find(|client| client.host == host)
+    }
+
+    /// Whether at most one client sends requests, so that the work of the services can be ascribed to its requests.
+    #[doc(hidden)]
+    pub fn has_one_client(&self) -> bool {
+        self.services.iter().filter(|service| service.section != Section::Service).count() <= 1
     }
 
     pub(super) fn add_built_in_clients(&mut self, top: &Fields<'_>, problems: &mut Problems) {

@@ -17,7 +17,7 @@ use std::time::Duration;
 use firedrill_world::HostIx;
 
 #[doc(hidden)]
-pub use self::built_in::{BuiltIn, BuiltInCheck, JobsKeys, Load, Recorded, Unparsed, VisitKeys};
+pub use self::built_in::{BuiltIn, BuiltInCheck, Carry, JobsKeys, Load, Recorded, Unparsed, VisitKeys};
 pub(crate) use self::defaults::list_ready_made;
 pub use self::faults::{FaultVerb, Faults};
 #[doc(hidden)]
@@ -41,6 +41,12 @@ pub(crate) const SYMBOL_MARK: char = '@';
 /// The stack comes up.
 pub const SETUP: InvariantRow =
     InvariantRow { name: "setup", demands: "every service starts and gets ready before the first fault" };
+/// The same after steps with `first_start`.
+#[doc(hidden)]
+pub const FIRST_START: InvariantRow = InvariantRow {
+    name: "first_start",
+    demands: "the stack comes up after the first start of a service was interrupted",
+};
 /// A `[[check]]` of the file. Its violation has the check's own name for what it demands.
 pub const CHECK: InvariantRow = InvariantRow { name: "check", demands: "every [[check]] succeeds" };
 /// An assertion of a program, likewise.

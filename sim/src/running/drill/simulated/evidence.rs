@@ -149,6 +149,8 @@ impl<S: System> Simulated<'_, S> {
             Observation::Prevented(name, why, cause) => {
                 self.basis.miss_by(name, inert::line(&why), Some(cause))
             }
+            Observation::FirstStartBegun(host) => self.calls.set_starting(host, true),
+            Observation::FirstStartOver(host) => self.calls.set_starting(host, false),
             Observation::Learned(learned) => self.basis.learned = Some(Box::new(learned)),
             Observation::Reply { server, id, reply, is_taken } => self.answered(server, id, reply, is_taken),
         }

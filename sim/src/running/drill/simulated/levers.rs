@@ -45,8 +45,8 @@ impl<S: System> Levers for Simulated<'_, S> {
             self.apply(Fault::start(*host), agenda);
             self.goes_on()?;
         }
-        let is_decided =
-            self.stop.decided.is_some_and(|decided| self.events.expectations.are(decided, self.now()));
+        let decided = self.stop.decided.filter(|_| !self.is_in_setup());
+        let is_decided = decided.is_some_and(|decided| self.events.expectations.are(decided, self.now()));
         if is_decided { Run::Break(()) } else { Run::Continue(()) }
     }
 

@@ -78,6 +78,7 @@ impl<S: System> Simulated<'_, S> {
                 resumed_callers: self.resumed_callers(service),
                 callers: self.callers_of(service),
                 volume_sharers: self.volume_sharers(service),
+                first_start: self.calls.first_start(service.hosts[0]),
             }
         };
         stack.services.iter().filter(|service| service.section == Section::Service).map(work_of).collect()

@@ -8,7 +8,7 @@ use firedrill_world::{HostIx, Instant};
 
 use super::Simulated;
 use crate::model::record::{BrokenRule, EventKind, Firing};
-use crate::model::scenario::stack::{ANY_OF, ASSERTION, SETUP, Section};
+use crate::model::scenario::stack::{ANY_OF, ASSERTION, FIRST_START, SETUP, Section};
 use crate::model::scenario::{Action, LOG, Start, StepIx, Target};
 use crate::model::text::say::time;
 use crate::running::drill::expect::Expectations;
@@ -17,12 +17,16 @@ use crate::running::orchestrator::Phase;
 use crate::running::system::{About, System};
 
 /// How often the set-up is moved on.
-const ADVANCE_EVERY: Duration = Duration::from_millis(100);
+pub(in crate::running::drill) const ADVANCE_EVERY: Duration = Duration::from_millis(100);
 
 impl<S: System> Simulated<'_, S> {
     /// A moment of the simulator as one of the drill.
     pub(super) fn in_drill(&self, at: Instant) -> Instant {
         Instant::from_micros(at.as_micros().saturating_sub(self.origin.as_micros()))
+    }
+
+    pub(super) fn is_in_setup(&self) -> bool {
+        self.scenario.has_setup() && self.origin == Instant::ZERO
     }
 
     pub(in crate::running::drill) fn is_stack(&self) -> bool {
@@ -72,7 +76,7 @@ impl<S: System> Simulated<'_, S> {
         let elapsed = self.now().since(Instant::ZERO);
         let seconds = elapsed.as_secs();
 
-        if self.scenario.has_setup() && self.origin == Instant::ZERO {
+        if self.is_in_setup() {
             let servers =
                 self.settings.stack.services.iter().filter(|service| service.section == Section::Service);
             let hosts: Vec<HostIx> = servers.flat_map(|service| service.hosts.clone()).collect();
@@ -104,8 +108,22 @@ impl<S: System> Simulated<'_, S> {
         if !self.scenario.has_setup() {
             return Run::Continue(());
         }
+
+        self.begin_setup();
+        let played = self.play_setup();
+        self.end_setup(played)
+    }
+
+    pub(in crate::running::drill) fn begin_setup(&mut self) {
         self.calls.keep(false);
-        if self.play_setup().is_break() {
+        // Its events are no part of the drill.
+        self.events.expectations = Expectations::new(&[]);
+    }
+
+    /// Names the failure of the set-up, or lets the drill begin.
+    pub(in crate::running::drill) fn end_setup(&mut self, played: Run) -> Run {
+        if played.is_break() {
+            let rule = if self.first_fault.is_some() { FIRST_START } else { SETUP };
             let is_of_setup = |broken: &&mut BrokenRule| broken.oracle != ASSERTION.name;
             if let Some(broken) = self.events.violation.as_mut().filter(is_of_setup) {
                 let mut services = self.scenario.stack.iter().flat_map(|stack| &stack.services);
@@ -118,7 +136,7 @@ impl<S: System> Simulated<'_, S> {
                     culprit: broken.culprit,
                     detail: std::mem::take(&mut broken.detail),
                     site: broken.site.take(),
-                    ..SETUP.broken(self.sim.now(), std::mem::take(&mut broken.fact))
+                    ..rule.broken(self.sim.now(), std::mem::take(&mut broken.fact))
                 };
             }
             return Run::Break(());
@@ -126,6 +144,10 @@ impl<S: System> Simulated<'_, S> {
         self.hold.inspector.iter_mut().for_each(|inspector| inspector.begin_drill());
         self.setup_cost = self.nominal_cost();
         (self.origin, self.watch.inputs) = (self.sim.now(), 0);
+        self.first_fault = self.first_fault.map(|_| Instant::ZERO);
+        self.last_fault = Instant::ZERO;
+        self.fault_log = super::fault_log::FaultLog::default();
+        self.calls.disarm(StepIx(0));
         self.calls.keep(self.options.trace);
         self.sim.take_traffic(self.origin);
         self.requests = super::requests::Requests::default();
@@ -146,8 +168,6 @@ impl<S: System> Simulated<'_, S> {
     }
 
     fn play_setup(&mut self) -> Run {
-        // Its events are no part of the drill.
-        self.events.expectations = Expectations::new(&[]);
         loop {
             let until = self.now().after(ADVANCE_EVERY);
             while self.now() < until {

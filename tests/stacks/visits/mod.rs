@@ -1,0 +1,167 @@
+//! What a team relies on when it gates merges on a recorded visit: refusals, identities, `known`, and findings that outlast edits.
+//!
+//! `nightly.py` goes through more bugs and edits at night.
+
+use serde_json::{Value, json};
+
+use super::situations::{cells, edited};
+use super::{Stack, assert_has};
+
+const SERVICE: &str = include_str!("bakery.py");
+const VISIT: &str = include_str!("visit.sh");
+
+fn bakery(bugs: &str) -> Stack {
+    let text = include_str!("bakery.toml").replace("bakery.py", &format!("bakery.py {bugs}"));
+    let stack = Stack::new(&text)
+        .with("bakery.py", SERVICE)
+        .with("store.py", include_str!("../../../examples/notes/store.py"))
+        .with("visit.sh", VISIT);
+    edited(stack, "time_limit = '5s'", "")
+}
+
+fn identities(report: &Value) -> Vec<&str> {
+    report["failures"].as_array().unwrap().iter().map(|failed| failed["identity"].as_str().unwrap()).collect()
+}
+
+#[tier::ci]
+#[test]
+fn a_write_that_fails_while_a_command_is_recorded_fails_the_setup() {
+    let charge =
+        "        case [\"POST\", \"charges\"]:\n            HTTPConnection('pay.example').connect()\n";
+    let service = SERVICE
+        .replace("        case [\"GET\", \"me\"]:", &format!("{charge}        case [\"GET\", \"me\"]:"));
+    let stack = bakery("")
+        .with("bakery.py", &service)
+        .with("visit.sh", &format!("{VISIT}call POST /charges '{{}}' || true"));
+
+    let run = stack.run(3);
+    for part in ["POST /charges", "503", "pay.example", "`skip`"] {
+        assert_has(&run["violation"]["fact"], part);
+    }
+
+    edited(stack, "[visit]", "[visit]\nskip = ['POST /charges']").run(0);
+}
+
+#[tier::ci]
+#[test]
+fn a_lost_reply_is_tried_in_each_write_and_its_finding_outlasts_an_edit_of_the_visit() {
+    let stack = bakery("double-tip");
+    let report = stack.json("fuzz stack.toml --faults reset --seeds 0..7 --keep found --fail-fast", 1);
+    assert_has(&report["failures"], "no write appears twice [request: POST /orders/*/tips, tip]");
+
+    let found = &report["failures"][0]["found"];
+    assert_has(&found["scenario"], "during = \"POST /orders/*/tips\"");
+    assert_has(&found["exchanges"], "\\\"tip\\\": 6");
+
+    let finding = format!("run found/{}.toml", found["name"].as_str().unwrap());
+    let stack = stack.with(
+        "visit.sh",
+        &VISIT.replace("call POST /credits", "call GET /shelf\ncall GET /me\ncall POST /credits"),
+    );
+    stack.json(&finding, 1);
+
+    let stack = edited(stack, "double-tip", "");
+    stack.json(&finding, 0);
+
+    let stack = stack.with("visit.sh", &VISIT.replace("call POST \"/orders", "# call POST \"/orders"));
+    let (code, out, _) = stack.call(&finding);
+    assert!(code == 4 && out.contains("STALE"), "{out}");
+}
+
+#[tier::ci]
+#[test]
+fn a_broad_known_failure_still_matches_and_accept_narrows_it() {
+    let campaign = "fuzz stack.toml --faults reset --seeds 0..7 --shrink-for 0s";
+    let stack =
+        edited(bakery("double-tip"), "[fuzz]", "[fuzz]\nknown = ['check on visit: no write appears twice']");
+
+    let (code, out, _) = stack.call(&format!("{campaign} --accept"));
+    assert!(code == 0 && out.contains("is broad"), "{out}");
+    assert_has(&json!(stack.read("stack.toml")), "twice [request: POST /orders/*/tips, tip]\"]");
+
+    let report = edited(stack, "double-tip", "double-tip double-shelf").json(campaign, 1);
+    assert_eq!(identities(&report).len(), 1, "{report}");
+    assert_has(&report["failures"], "[request: POST /orders, loaves]");
+}
+
+#[tier::ci]
+#[test]
+fn a_first_start_is_interrupted_where_its_migrations_run() {
+    let campaign = "fuzz stack.toml --faults crash --seeds 0..5 --shrink-for 0s";
+
+    let bakery = |bugs| edited(bakery(bugs), "[fuzz]", "[fuzz]\ntargets = ['web']");
+
+    let report = bakery("migration").json(campaign, 3);
+    assert_has(&report["failures"], "first_start on");
+    assert_eq!(cells(&report, "failed"), ["web interrupted first start"]);
+
+    let report = bakery("").json(campaign, 0);
+    assert!(cells(&report, "survived").contains(&"web interrupted first start".to_owned()), "{report}");
+    assert_has(&report["basis"]["blind_spots"], "half done: request 2 (`POST /credits`)");
+}
+
+#[test]
+fn crashes_in_one_start_after_the_other_are_no_crash_loop() {
+    let crash = "{ when = { call = 'sync', first_start = true }, crash = 'app' },";
+    let stack = Stack::new(&format!(
+        "service.app = {{ program = 'sh app.sh', restart = 'on-failure', ready.run = 'test -e done' }}\nstep = [{}]",
+        crash.repeat(7)
+    ));
+
+    // The drill would fail if a step did not fire.
+    stack.with("app.sh", "sleep 0.1; echo >>starts; sync starts; touch done; exec sleep 1000").run(0);
+}
+
+#[test]
+fn a_step_in_the_first_start_comes_before_the_others_and_needs_a_setup() {
+    let step = "{ when = { call = 'sync', first_start = true }, kill = 'any' }";
+
+    for (text, error) in [
+        (
+            format!("service.a.program = 'true'\nstep = [{{ at = '1s', kill = 'a' }}, {step}]"),
+            "move it to the top",
+        ),
+        (format!("nodes.count = 1\nconfig.program = 'true'\nstep = [{step}]"), "needs a set-up phase"),
+    ] {
+        let (code, _, err) = Stack::new(&text).call("run stack.toml");
+        assert!(code == 2 && err.contains(error), "{err}");
+    }
+}
+
+#[tier::ci]
+#[test]
+fn a_short_campaign_passes_unless_the_file_wants_every_cell() {
+    let campaign = "fuzz stack.toml --seeds 0..2 --shrink-for 0s";
+    let stack = bakery("");
+
+    let (code, out, _) = stack.call(campaign);
+    assert!(code == 0 && out.contains("Not tried"), "{out}");
+
+    let (code, out, _) = edited(stack, "must_judge = \"played\"", "require_judged = true").call(campaign);
+    assert!(code == 4 && out.contains("the budget was too short"), "{out}");
+}
+
+/// Each suite signs up and reads its account back.
+#[tier::ci]
+#[test]
+fn a_black_box_test_suite_is_a_visit() {
+    let pytest = "import json, urllib.request
+
+def call(path, body=None, token=''):
+    request = urllib.request.Request('http://web:8000' + path, body and json.dumps(body).encode())
+    request.add_header('Authorization', 'Bearer ' + token)
+    request.add_header('Content-Type', 'application/json')
+    return json.load(urllib.request.urlopen(request))
+
+def test_a_new_customer_has_no_credit():
+    assert call('/me', token=call('/customers', {'name': 'Marta'})['token'])['credit'] == 0
+";
+    let stack = bakery("").with("test_api.py", pytest);
+    let stack = edited(stack, "sh visit.sh", "/usr/bin/python3 -m pytest -q test_api.py");
+
+    let run = stack.run(0);
+    assert_eq!(run["basis"]["learned"]["requests"][0]["shown_by"], json!([2]));
+
+    let run = stack.with("test_api.py", &pytest.replace("== 0", "== 1")).run(3);
+    assert_has(&run["violation"]["fact"], "pytest");
+}
