@@ -37,6 +37,7 @@ fn the_rollout_of_a_complete_copy_pauses_netting_and_loses_nothing() {
     let [node_a, node_b] = Node::pair("copies-whole", &url).map(with_state);
     let a = node_a.start();
     let b = node_b.start();
+    serves(&b);
     fund(&a, "wallet:ann", 100);
     let moved = copy(&node_a, "copies_whole_moved");
 
@@ -47,6 +48,9 @@ fn the_rollout_of_a_complete_copy_pauses_netting_and_loses_nothing() {
     has_fault(&b, "peers_differ");
     assert_eq!(spend(&b, "wallet:cy"), 503);
     assert_eq!(a.get("/health/ready").status, 200, "the rollout may go on");
+
+    // The pause can begin before b has seen the first deposit. It then has no position file yet, and needs one for its vote.
+    let _may_be_missing = std::fs::remove_file(node_b.dir.join("state/b.position"));
 
     b.stop();
     let b = node_b.at(&moved).start();

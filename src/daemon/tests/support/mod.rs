@@ -183,6 +183,13 @@ impl Drop for Daemon {
         // It may have ended already.
         let _ = self.child.kill();
         let _ = self.child.wait();
+
+        // A failure on a CI runner can be traced only from its output.
+        if std::thread::panicking() {
+            let log = self.log.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
+            eprintln!("The end of the log of the node at {}:", self.admin);
+            log[log.len().saturating_sub(20)..].iter().for_each(|line| eprintln!("{line}"));
+        }
     }
 }
 

@@ -185,12 +185,20 @@ impl LedgerCheck {
         self.status.lock().answered_at = answered_at;
         self.decide();
 
-        // `--accept-loss` goes by the position file, so that has to show whatever makes the node refuse its store.
-        let is_served = answered_at.is_some() && self.status.lock().is_verified;
-        let is_refused = self.state().loss_policy == LossPolicy::Refuse;
-        if is_served || is_refused {
+        if self.has_position_to_save() {
             self.save_position().await;
         }
+    }
+
+    fn has_position_to_save(&self) -> bool {
+        let state = self.state();
+
+        // `--accept-loss` goes by the position file, so that has to show whatever makes the node refuse its store.
+        let is_refused = state.loss_policy == LossPolicy::Refuse;
+
+        // A node that has paused, as for a move, needs the file for its vote after a restart. The operator of a wrong store may remove it.
+        let is_wrong_store = state.has_moved || matches!(state.examined, Some((Err(_), _)));
+        is_refused || state.judge.served().is_some() && !is_wrong_store
     }
 
     async fn ask_witness(&self, found: StoreState) -> Result<StoreState, Fault> {
