@@ -100,6 +100,22 @@ fn a_first_start_is_interrupted_where_its_migrations_run() {
     assert_has(&report["basis"]["blind_spots"], "half done: request 2 (`POST /credits`)");
 }
 
+#[tier::ci]
+#[test]
+fn a_number_is_carried_if_that_keeps_the_objects_of_a_visit_together() {
+    let visit = r#"
+        curl -sf web:8000/posts --json '{"text": "Which flour is best"}'
+        curl -sf web:8000/posts --json '{"text": "Try spelt", "answers": 1, "stars": 1}'
+        curl -sf web:8000/posts
+    "#;
+    let stack =
+        "service.web = { program = 'python3 -S forum.py', ready.port = 8000 }\nvisit.command = 'sh visit.sh'";
+    let stack = Stack::new(stack).with("forum.py", include_str!("forum.py")).with("visit.sh", visit);
+
+    let (_, out, _) = edited(stack, "time_limit = '5s'", "").call("run stack.toml");
+    assert!(out.contains("takes answers from id of 1") && out.contains("keeps stars"), "{out}");
+}
+
 #[test]
 fn crashes_in_one_start_after_the_other_are_no_crash_loop() {
     let crash = "{ when = { call = 'sync', first_start = true }, crash = 'app' },";

@@ -63,7 +63,7 @@ impl Number {
             slot,
             noun: if own_noun.is_empty() { collection.to_owned() } else { own_noun.clone() },
             digits: part.text[place].to_owned(),
-            is_id: part.role == Role::Segment || names_id(&name) || own_noun == "parent",
+            is_id: part.role == Role::Segment || names_id(&name),
             is_in_header: part.role == Role::Header,
             name,
             options: Vec::new(),
@@ -259,6 +259,22 @@ impl Plan {
             let mut choices = self.choices.clone();
             choices.sources.extend(carried.clone().map(|(number, origin)| (number.slot, Some(*origin))));
             all.extend((carried.count() > 1).then_some(choices));
+        }
+        all
+    }
+
+    /// The choices that each take one more number from an earlier answer, instead of sending it as it was recorded.
+    pub(super) fn carrying_kept_numbers(&self) -> Vec<Choices> {
+        let writes = self.requests.iter().filter(|request| request.is_write);
+        let kept = writes.flat_map(|request| &request.numbers).filter(|number| number.is_kept());
+
+        let mut all = Vec::new();
+        for number in kept {
+            for origin in number.options.iter().flatten() {
+                let mut choices = self.choices.clone();
+                choices.sources.insert(number.slot, Some(*origin));
+                all.push(choices);
+            }
         }
         all
     }

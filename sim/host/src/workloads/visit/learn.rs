@@ -54,7 +54,7 @@ pub(super) async fn learn(
         }
     }
 
-    let (plan, Samples { sessions, mut answers, longest }) = find_plan(server, recording, keys).await?;
+    let (plan, Samples { sessions, mut answers, longest, .. }) = find_plan(server, recording, keys).await?;
 
     let witnesses = sessions.iter().cloned().collect();
     let mut lesson = Lesson {

@@ -20,6 +20,7 @@ mod ids;
 mod learn;
 mod locator;
 mod model;
+mod nesting;
 mod parts;
 mod plan;
 mod play;

@@ -4,6 +4,7 @@ use firedrill::record::ExchangeRole;
 use firedrill::say::shortened;
 use firedrill_world::Duration;
 
+use super::nesting::detached_names;
 use super::plan::Plan;
 use super::reading::Reading;
 use super::session::{Server, Session, Step};
@@ -57,6 +58,8 @@ pub(super) struct Played {
     pub(super) answers: Vec<Reading>,
     pub(super) writes: Vec<Transcript>,
     pub(super) took: Duration,
+    /// How often an answer has shown one of its objects apart from another that contained it in the recording.
+    pub(super) detached: usize,
 }
 
 impl Mismatch {
@@ -95,8 +98,14 @@ pub(super) async fn play(
 ) -> Result<Played, Mismatch> {
     let end = plan.writes().get(writes).copied().unwrap_or(plan.requests.len());
     let session = server.begin_session(plan);
-    let mut played =
-        Played { session, unanswered: None, answers: Vec::new(), writes: Vec::new(), took: Duration::ZERO };
+    let mut played = Played {
+        session,
+        unanswered: None,
+        answers: Vec::new(),
+        writes: Vec::new(),
+        took: Duration::ZERO,
+        detached: 0,
+    };
     let since = server.io.now();
 
     for (index, request) in plan.requests[..end].iter().enumerate() {
@@ -107,6 +116,7 @@ pub(super) async fn play(
         let transcript = advance(server, plan, &mut played.session, index, names).await?;
         let response = transcript.answer.as_ref().expect("it has gone as in the recording");
         played.answers.push(Reading::of(response, plan, &played.session));
+        played.detached += detached_names(plan, index, &played.session, response);
         if request.is_write {
             server.tally(index).acknowledged += 1;
             played.writes.push(transcript);

@@ -28,6 +28,8 @@ pub(super) struct Samples {
     pub(super) answers: Vec<Vec<Reading>>,
     /// How long the longest visit has taken.
     pub(super) longest: Duration,
+    /// The sum of [`Played::detached`](super::play::Played::detached).
+    detached: usize,
 }
 
 struct Failure {
@@ -53,9 +55,46 @@ pub(super) async fn find_plan(
     recording: &Recording,
     keys: &VisitKeys,
 ) -> Result<(Plan, Samples), String> {
+    let (plan, samples) = working_plan(server, recording, keys).await?;
+    let (plan, samples) = attach_objects(server, recording, plan, samples).await;
+    Ok(settle(plan, samples))
+}
+
+/// Carries the numbers that keep a visit's objects together, although its requests also succeed with the recorded ones.
+async fn attach_objects(
+    server: &Server<'_>,
+    recording: &Recording,
+    mut plan: Plan,
+    mut samples: Samples,
+) -> (Plan, Samples) {
+    let mut attempts_left = PLANS_MAX;
+
+    'improved: while samples.detached > 0 {
+        for choices in plan.carrying_kept_numbers().into_iter().take(attempts_left) {
+            attempts_left -= 1;
+
+            let other = Plan::new(recording, &choices);
+            if let Ok(other_samples) = sample(server, &other, Names::InReadsById).await
+                && other_samples.detached < samples.detached
+            {
+                plan = other;
+                samples = other_samples;
+                continue 'improved;
+            }
+        }
+        break;
+    }
+    (plan, samples)
+}
+
+async fn working_plan(
+    server: &Server<'_>,
+    recording: &Recording,
+    keys: &VisitKeys,
+) -> Result<(Plan, Samples), String> {
     let mut plan = first_plan(recording, keys)?;
     let mut failure = match sample(server, &plan, Names::Everywhere).await {
-        Ok(samples) => return Ok(settle(plan, samples)),
+        Ok(samples) => return Ok((plan, samples)),
         Err(failure) => failure,
     };
 
@@ -77,7 +116,7 @@ pub(super) async fn find_plan(
             let other = Plan::new(recording, &choices);
             tried.push(choices);
             match sample(server, &other, names).await {
-                Ok(samples) => return Ok(settle(other, samples)),
+                Ok(samples) => return Ok((other, samples)),
                 Err(later) if later.improves_on(&failure) => {
                     (plan, failure) = (other, later);
                     continue 'improved;
@@ -201,6 +240,7 @@ async fn sample(server: &Server<'_>, plan: &Plan, first_names: Names) -> Result<
         sessions: Vec::new(),
         answers: vec![Vec::new(); plan.requests.len()],
         longest: Duration::ZERO,
+        detached: 0,
     };
     for (after, length) in lengths.enumerate() {
         let names = if after < FIRST_VISITS { first_names } else { Names::InReadsById };
@@ -221,6 +261,7 @@ async fn sample(server: &Server<'_>, plan: &Plan, first_names: Names) -> Result<
         };
 
         samples.longest = samples.longest.max(played.took);
+        samples.detached += played.detached;
         samples.answers.iter_mut().zip(played.answers).for_each(|(all, answer)| all.push(answer));
         samples.sessions.push((State::after(length), played.session));
         samples

@@ -60,7 +60,8 @@ impl Audit<'_> {
     /// A list is complete if it takes the objects of another visit, and drops nothing for them.
     async fn play_twin(&mut self, audited: &Audited, state: State, lists: BTreeSet<usize>) {
         let Audited { visit, .. } = audited;
-        let (server, lesson) = (self.server, self.lesson);
+        let server = self.server;
+        let lesson = self.lesson;
         self.twins.insert(state);
 
         let before = lesson.view(server, &visit.session, visit.furthest(), &self.reads).await;

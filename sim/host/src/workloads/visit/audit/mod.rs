@@ -170,7 +170,8 @@ impl<'a> Audit<'a> {
     }
 
     async fn audit_counters(&mut self, counters: &[&Counter], order: CheckOrder, are_all_owed: bool) {
-        let (server, lesson) = (self.server, self.lesson);
+        let server = self.server;
+        let lesson = self.lesson;
         let io = server.io;
         let give_up =
             |name: String, why: &str| io.warn(format!("the shared number `{name}` is not judged: {why}"));

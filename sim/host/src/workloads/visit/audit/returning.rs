@@ -25,7 +25,8 @@ impl Audit<'_> {
             return Judgement::Undecided;
         }
 
-        let (io, plan) = (self.server.io, &self.lesson.plan);
+        let io = self.server.io;
+        let plan = &self.lesson.plan;
         let since = io.now();
         let limit = order.recovers_within.max(LOCK_EXPIRES_WITHIN);
         let mut witness_refusals = BTreeMap::new();
@@ -86,7 +87,8 @@ impl Audit<'_> {
         since: Instant,
         limit: Duration,
     ) -> Option<(State, Mismatch)> {
-        let (server, lesson) = (self.server, self.lesson);
+        let server = self.server;
+        let lesson = self.lesson;
         let acknowledged = audited.visit.acknowledged.len();
         let write = lesson.accounts[acknowledged].request;
         let applied = audited.visit.furthest();

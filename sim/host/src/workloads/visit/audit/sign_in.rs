@@ -68,7 +68,8 @@ impl Audit<'_> {
             return *known;
         }
 
-        let (server, lesson) = (self.server, self.lesson);
+        let server = self.server;
+        let lesson = self.lesson;
         let Ok(played) = play(server, &lesson.plan, state.writes, Names::Nowhere).await else {
             return Repetition::Unknown;
         };
@@ -92,7 +93,8 @@ impl Audit<'_> {
 
     /// `acknowledged` is the number of the visit's writes that have succeeded.
     pub(super) async fn sign_in(&mut self, session: &Session, acknowledged: usize) -> SignIn {
-        let (server, plan) = (self.server, &self.lesson.plan);
+        let server = self.server;
+        let plan = &self.lesson.plan;
         let mut outcome = SignIn::Unknown;
 
         for write in entrances(plan, acknowledged) {
