@@ -116,6 +116,44 @@ fn a_number_is_carried_if_that_keeps_the_objects_of_a_visit_together() {
     assert!(out.contains("takes answers from id of 1") && out.contains("keeps stars"), "{out}");
 }
 
+#[tier::ci]
+#[test]
+fn names_inside_a_query_are_fresh_and_an_id_that_is_given_out_again_blames_nobody() {
+    let visit = r#"
+        ask() { curl -sf web:8000/graphql --json "{\"query\": \"$1\"}"; }
+        ask 'mutation { add(title: \"Buy flour\") }'
+        ask 'mutation { add(title: \"Sell bread\") }'
+        ask 'mutation { finish(id: 1) }'
+        ask 'mutation { remove(id: 2) }'
+        ask '{ tasks(after: 0) }'
+    "#;
+    let stack =
+        "service.web = { program = 'python3 -S tasks.py', ready.port = 8000 }\nvisit.command = 'sh visit.sh'";
+    let stack = Stack::new(stack).with("tasks.py", include_str!("tasks.py")).with("visit.sh", visit);
+    let stack = edited(stack, "time_limit = '5s'", "");
+
+    let (_, out, _) = stack.call("run stack.toml");
+    assert!(out.contains("fresh \"Buy flour\""), "{out}");
+
+    // The replies to a removal, and to a write of the next visit on the same id, are lost.
+    let lose_reply = |field: &str| {
+        format!("{{ when = {{ call = 'sync', during = 'POST /graphql {field}' }}, reset = 'web' }}")
+    };
+    let steps = format!("step = [{}, {}]\nservice.web", lose_reply("remove"), lose_reply("finish"));
+    edited(stack, "service.web", &steps).run(0);
+}
+
+#[tier::ci]
+#[test]
+fn a_step_counts_the_calls_of_a_request_from_the_beginning_of_that_request() {
+    let slow_order = SERVICE.replace("    insert = [", "    time.sleep(0.8)\n    insert = [");
+
+    // At 1.3 s, the first order has made its first write. Its third would be doubled if the reply were lost, and its second is not.
+    let when = "call = 'reply', kind = 'POST /write', during = 'POST /orders', nth = 2, from = '1300ms', on = 'store'";
+    let step = format!("step = [{{ when = {{ {when} }}, reset = 'store' }}]\n[service.store]");
+    edited(bakery("double-shelf").with("bakery.py", &slow_order), "[service.store]", &step).run(0);
+}
+
 #[test]
 fn crashes_in_one_start_after_the_other_are_no_crash_loop() {
     let crash = "{ when = { call = 'sync', first_start = true }, crash = 'app' },";

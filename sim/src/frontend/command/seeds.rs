@@ -103,13 +103,8 @@ pub(super) fn of_finding(
     match case.demands.anchors {
         Some(anchors) if asked.is_none() && !is_known => {
             let delays = sweep_delays(learned.as_deref(), anchors);
-            sweep(
-                case,
-                anchors,
-                &delays,
-                Sweep { choice, passed_with: has_passed.then_some(Duration::ZERO) },
-                stop,
-            )
+            let passed_with = has_passed.then(|| case.variant(choice.seed).delay);
+            sweep(case, anchors, &delays, Sweep { choice, passed_with }, stop)
         }
         Some(_) | None => Ok(choice),
     }

@@ -21,6 +21,8 @@ struct Armed {
     each_time: bool,
     /// Whether its `from` has come.
     counts: bool,
+    /// Whether it ignores the request in flight, because it has missed the first calls of that request.
+    awaits_request: bool,
     seen: u64,
     /// When each host last made a matching call, by its own clock.
     last_seen: BTreeMap<HostIx, Instant>,
@@ -84,6 +86,8 @@ impl Calls {
             state.other_kinds.remove(&step);
             state.armed.push(Armed {
                 step,
+                awaits_request: breakpoint.filter.during.is_some()
+                    && breakpoint.from.is_some_and(|from| !from.is_zero()),
                 breakpoint,
                 each_time,
                 counts: false,
@@ -157,22 +161,25 @@ impl State {
         matches: impl Fn(&Breakpoint) -> bool,
     ) -> bool {
         let before = self.hits.len();
-        self.armed.retain_mut(|Armed { step, breakpoint, each_time, counts, seen, last_seen }| {
-            if !*counts || !breakpoint.watches(host, operation) || !matches(breakpoint) {
-                return true;
-            }
-            let gap = last_seen.insert(host, now).map(|last| now.since(last));
-            if !breakpoint.filter.admits_gap(gap) {
-                return true;
-            }
+        self.armed.retain_mut(
+            |Armed { step, breakpoint, each_time, counts, awaits_request, seen, last_seen }| {
+                if !*counts || *awaits_request || !breakpoint.watches(host, operation) || !matches(breakpoint)
+                {
+                    return true;
+                }
+                let gap = last_seen.insert(host, now).map(|last| now.since(last));
+                if !breakpoint.filter.admits_gap(gap) {
+                    return true;
+                }
 
-            *seen += 1;
-            let is_hit = seen.is_multiple_of(breakpoint.nth);
-            if is_hit {
-                self.hits.push((*step, host, describe()));
-            }
-            !is_hit || *each_time
-        });
+                *seen += 1;
+                let is_hit = seen.is_multiple_of(breakpoint.nth);
+                if is_hit {
+                    self.hits.push((*step, host, describe()));
+                }
+                !is_hit || *each_time
+            },
+        );
         self.hits.len() > before
     }
 
@@ -274,6 +281,7 @@ impl CallWatch {
         state.in_flight.insert(self.host, request);
         for armed in state.armed.iter_mut().filter(|armed| armed.breakpoint.filter.during.is_some()) {
             armed.seen = 0;
+            armed.awaits_request &= !armed.counts;
         }
     }
 

@@ -223,6 +223,10 @@ pub(super) async fn learn(
         server.io.sleep(LAG).await;
         let view = view_of_witness(server, lesson).await;
 
+        // A measurement, such as the duration of a query, takes few values in simulated time, and so may seem to move by constants.
+        let second_view = view_of_witness(server, lesson).await;
+        counters.retain(|counter| counter.value(&view) == counter.value(&second_view));
+
         counters.retain_mut(|counter| {
             let Some(now) = counter.value(&view) else { return false };
             let moved = now - std::mem::replace(&mut counter.start, now);

@@ -18,6 +18,8 @@ pub(super) fn find(recording: &Recording) -> Vec<String> {
     let mut parts: Vec<Part> = places.flat_map(|(_, parts)| parts).collect();
     let in_urls: Vec<Part> = parts.iter().flat_map(|part| parts::of_url(&part.text)).collect();
     parts.extend(in_urls);
+    let in_texts: Vec<Part> = parts.iter().flat_map(|part| parts::quoted(&part.text)).collect();
+    parts.extend(in_texts);
 
     for part in parts.into_iter().filter(is_credential) {
         if part.encoding == Encoding::Basic {

@@ -151,6 +151,25 @@ pub(super) fn of_url(text: &str) -> Vec<Part> {
     parts
 }
 
+/// The named strings inside a text, as in `name: "Ada"` of GraphQL, or in JSON that a parameter holds. Those with escapes are left out.
+pub(super) fn quoted(text: &str) -> Vec<Part> {
+    let pieces: Vec<&str> = text.split('"').collect();
+    let mut parts = Vec::new();
+
+    // Every second piece is inside quotes, up to the first escaped quote.
+    let inside =
+        (1..pieces.len().saturating_sub(1)).step_by(2).take_while(|index| !pieces[*index].ends_with('\\'));
+    for index in inside.filter(|index| !pieces[*index].trim().is_empty() && !pieces[*index].contains('\\')) {
+        let Some(before) = pieces[index - 1].trim_end().strip_suffix(':').map(str::trim_end) else {
+            continue;
+        };
+        let key = if before.is_empty() && index > 1 { pieces[index - 2] } else { before };
+        let name = key.rsplit(|char: char| !char.is_alphanumeric() && char != '_').next().unwrap_or_default();
+        parts.push(Part::new(pieces[index], Encoding::Plain, Role::Field, name));
+    }
+    parts
+}
+
 fn target(target: &str) -> Vec<Part> {
     let (path, query) = target.split_at(target.find('?').unwrap_or(target.len()));
 
@@ -276,4 +295,30 @@ fn multipart(text: &str, boundary: &str) -> Vec<Part> {
         parts.push(Part::new(value, Encoding::Plain, Role::Field, quoted(" name=\"").unwrap_or_default()));
     }
     parts
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    fn quoted(text: &str) -> Vec<String> {
+        super::quoted(text).into_iter().map(|part| format!("{}={}", part.name, part.text)).collect()
+    }
+
+    #[test]
+    fn named_strings_are_found_in_graphql_and_in_json() {
+        assert_eq!(
+            quoted(r#"mutation { add(input:{name:"Ada L", tags: ["x"], pw : "b"}) }"#),
+            ["name=Ada L", "pw=b"]
+        );
+        assert_eq!(quoted(r#"{"title": "One", "n": 1, "text": "a\"b", "after": "c"}"#), ["title=One"]);
+        assert_eq!(quoted(r#"unclosed: "text"#), [] as [&str; 0]);
+    }
+
+    proptest! {
+        #[test]
+        fn each_named_string_is_in_its_text(text in r#"[a": \\é]{0,30}"#) {
+            prop_assert!(super::quoted(&text).iter().all(|part| text.contains(&format!("\"{}\"", part.text))));
+        }
+    }
 }

@@ -140,6 +140,22 @@ impl PlannedRequest {
         substitutes.filter_map(|(_, it)| if let Substitute::Fresh(value) = it { Some(value) } else { None })
     }
 
+    /// The positions of the variables that it takes.
+    pub(super) fn variables(&self) -> impl Iterator<Item = usize> {
+        let substitutes = self.templates().flat_map(|template| &template.substitutes);
+        substitutes.filter_map(
+            |(_, it)| if let Substitute::Variable(variable) = it { Some(*variable) } else { None },
+        )
+    }
+
+    /// The strings inside its fields that it could have made up, such as the arguments in a query of GraphQL.
+    fn quoted_values(&self) -> Vec<Part> {
+        let quoted = self.templates().flat_map(|template| parts::quoted(&template.part.text));
+        quoted
+            .filter(|part| self.is_write && self.makes_up(&part.text) && !names_credential(&part.name))
+            .collect()
+    }
+
     /// Whether it has an idempotency key that differs in each visit.
     pub(super) fn has_idempotency_key(&self) -> bool {
         let is_fresh = |(_, substitute): &(_, Substitute)| matches!(substitute, Substitute::Fresh(_));
@@ -166,7 +182,12 @@ impl PlannedRequest {
         };
 
         let made_up = self.templates().filter(|template| template.may_be_fresh()).filter(is_made_up);
-        made_up.map(|template| template.part.text.trim().to_owned()).collect()
+        let quoted =
+            self.quoted_values().into_iter().filter(|part| names_text(&part.name) || is_uuid(&part.text));
+        made_up
+            .map(|template| template.part.text.trim().to_owned())
+            .chain(quoted.map(|part| part.text))
+            .collect()
     }
 }
 
@@ -351,8 +372,9 @@ impl Plan {
         let last_segment = request.templates().filter(|it| it.part.role == Role::Segment).last();
         let is_value = |it: &&Template| it.part.role == Role::Field || Some(*it) == last_segment;
         let values = request.templates().filter(|it| request.is_write && it.may_be_fresh()).filter(is_value);
-        let values =
-            values.map(|it| it.part.text.trim()).filter(|value| !self.choices.fixed.contains(*value));
+        let quoted = request.quoted_values();
+        let values = quoted.iter().chain(values.map(|it| &it.part)).map(|part| part.text.trim());
+        let values = values.filter(|value| !self.choices.fixed.contains(*value));
         let freshening: Vec<Choices> =
             values.map(|value| with(&|it| _ = it.fresh.insert(value.to_owned()))).collect();
 

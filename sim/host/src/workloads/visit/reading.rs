@@ -108,6 +108,9 @@ impl Reading {
             let value =
                 text.trim().parse::<serde_json::Number>().map_or_else(|_| text.trim().into(), Value::Number);
             reader.add(top(TEXT), &value);
+
+            // One date in the text makes that fact vary.
+            reader.read_page(&text);
         } else {
             reader.read_page(&text);
         }

@@ -126,6 +126,6 @@ fn warn(io: &Io, recording: &Recording, lesson: &Lesson) {
     if unshown.len() == accounts.len() {
         io.warn("writes are not judged, as no read shows one; record a visit that writes something, and reads it back".to_owned());
     } else if !unshown.is_empty() {
-        io.warn(format!("not judged, as no read shows the effect: {}", unshown.join(", ")));
+        io.warn(format!("not judged, as no read shows the effect: {}; add such a read, or name a text that is written in `fresh`", unshown.join(", ")));
     }
 }

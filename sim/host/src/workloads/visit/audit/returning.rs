@@ -32,8 +32,14 @@ impl Audit<'_> {
         let mut witness_refusals = BTreeMap::new();
         let mut failures = Vec::new();
 
-        for mut audited in std::mem::take(&mut self.visits) {
-            if audited.visit.unknown.is_none() || audited.unreadable.is_some() || !self.fits(&audited) {
+        let has_lost_id: Vec<bool> =
+            (0..self.visits.len()).map(|position| self.has_lost_id(position)).collect();
+        for (mut audited, has_lost_id) in std::mem::take(&mut self.visits).into_iter().zip(has_lost_id) {
+            if audited.visit.unknown.is_none()
+                || audited.unreadable.is_some()
+                || has_lost_id
+                || !self.fits(&audited)
+            {
                 continue;
             }
             let Some((state, mismatch)) = self.let_return(&mut audited, since, limit).await else { continue };
@@ -78,6 +84,27 @@ impl Audit<'_> {
         }
 
         if failures.is_empty() { Judgement::Holds } else { Judgement::Fails(failures) }
+    }
+
+    /// Whether the interrupted write of a visit names an id that a later visit has been given.
+    ///
+    /// SQLite gives the id of a deleted row to the next one. A repeated `DELETE` would then remove the other visit's object.
+    fn has_lost_id(&self, position: usize) -> bool {
+        let visit = &self.visits[position].visit;
+        let Some(account) = self.lesson.accounts.get(visit.acknowledged.len()) else { return false };
+
+        let is_lost = |variable: usize| {
+            let Some(own) = &visit.session.values[variable] else { return false };
+            let mut witnessed =
+                self.lesson.witnesses.values().filter_map(|witness| witness.values[variable].as_ref());
+            let is_constant = witnessed.all(|value| value == own);
+
+            let mut later_values = self.visits[position + 1..]
+                .iter()
+                .flat_map(|later| later.visit.session.values.iter().flatten());
+            !is_constant && later_values.any(|value| value == own)
+        };
+        self.lesson.plan.requests[account.request].variables().any(is_lost)
     }
 
     /// The refusal that remains at `limit`, with the state of the visit. `None` if the write succeeds, or need not.
