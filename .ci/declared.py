@@ -32,6 +32,7 @@ PROGRAMS = {
     "postgres": [program.name for folder in POSTGRES_FOLDERS for program in folder.iterdir()],
     "python": ["python3"],
     "redis": ["redis-cli", "redis-server"],
+    "unshare": ["mount", "unshare"],
 }
 VARIABLES = {"postgres": "FIREDRILL_TEST_POSTGRES"}
 # What `#[tier::ci]` declares: the script that runs such a test has installed every program.

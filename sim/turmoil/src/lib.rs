@@ -199,7 +199,7 @@ pub fn drill_with<C: Check>(
         duration: None,
         hang_timeout: Duration::from_secs(10),
         loses_power: true,
-        sector_bytes: 1,
+        medium: io::Medium { append_unit: 1, orders_appends: false },
         barriers: Vec::new(),
     };
     Drill { setup, test: Test::default() }
@@ -293,12 +293,27 @@ impl Drill {
     }
 
     /// Peers see the connections of a host close in every random crash. For code that relies on TCP keepalive, which turmoil lacks.
-    pub const fn without_power_loss(mut self) -> Self {
+    ///
+    /// The disk is not spared: each crash then loses all unsynced data.
+    pub const fn crashes_close_connections(mut self) -> Self {
         self.setup.loses_power = false;
         self
     }
 
-    /// A power loss tears an append to a file of [`fs`] only at a multiple of this offset, such as 512.
+    /// The same as [`crashes_close_connections`](Self::crashes_close_connections).
+    pub const fn without_power_loss(self) -> Self {
+        self.crashes_close_connections()
+    }
+
+    /// A file of [`fs`] never grows before its new data is on the disk, as on ext4 with its default options.
+    ///
+    /// POSIX does not promise that, so by default a power loss can leave zeros in place of an unsynced append.
+    pub const fn ordered_appends(mut self) -> Self {
+        self.setup.medium.orders_appends = true;
+        self
+    }
+
+    /// A power loss or a full disk cuts an append to a file of [`fs`] short only at a multiple of this offset, such as 512.
     ///
     /// The default is 1, because in a long file any record may lie across two sectors.
     ///
@@ -306,7 +321,7 @@ impl Drill {
     /// If it is zero.
     pub const fn sector_bytes(mut self, bytes: usize) -> Self {
         assert!(bytes > 0, "a sector has at least one byte");
-        self.setup.sector_bytes = bytes;
+        self.setup.medium.append_unit = bytes as u64;
         self
     }
 
@@ -323,7 +338,7 @@ impl Drill {
     }
 
     /// Random drills draw only these verbs, of `kill`, `partition`, `isolate`, `cut`, `hold` and `link`. [`isolate!`] adds
-    /// `clock_step` and `clock_rate`. [`net`] adds `short_reads`, `short_writes` and `reset_mid_message`, [`fs`] adds `disk` and
+    /// `clock_step` and `clock_rate`. [`net`] adds `reset`, `short_reads`, `short_writes` and `reset_mid_message`, [`fs`] adds `disk` and
     /// `fail_sync`, and [barriers](Self::barriers) add `delay_task`.
     pub fn faults(mut self, verbs: &[&str]) -> Self {
         self.test.faults = Some(verbs.iter().map(|verb| (*verb).to_owned()).collect());

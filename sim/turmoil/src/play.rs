@@ -85,7 +85,7 @@ pub(crate) fn play(
     tolerated.extend(scenario.off.contains_key(NO_PANIC.name).then(String::new));
 
     let seed = Branch::seed(Options::from(job.options).branch, job.seed);
-    let io = RunIo::new(&seed, setup.sector_bytes);
+    let io = RunIo::new(&seed, setup.medium);
     let (played, places) = panics::tolerating(tolerated, || {
         logs::listening(names, wants_lines, || {
             io.enter(|| run(setup, scenario, job, (&seed, io.clone()), stop))

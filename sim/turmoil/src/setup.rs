@@ -12,7 +12,7 @@ use turmoil::{Builder, Sim};
 use crate::barriers::Barriers;
 use crate::context::Context;
 use crate::hosts::{self, Host};
-use crate::io::RunIo;
+use crate::io::{Medium, RunIo};
 use crate::{clock, logs, panics, teardown};
 
 /// turmoil's own limit must never end a run.
@@ -36,7 +36,7 @@ pub(crate) struct Setup {
     pub(crate) duration: Option<Duration>,
     pub(crate) hang_timeout: Duration,
     pub(crate) loses_power: bool,
-    pub(crate) sector_bytes: usize,
+    pub(crate) medium: Medium,
     pub(crate) barriers: Vec<Barriers>,
 }
 
@@ -85,7 +85,7 @@ impl Setup {
         }
 
         let seed = Seed::from_u64(1);
-        let io = RunIo::new(&seed, self.sector_bytes);
+        let io = RunIo::new(&seed, self.medium);
         let layout = logs::listening(Vec::new(), false, || {
             let build = || {
                 io.enter(|| {

@@ -98,6 +98,13 @@ const OWN_VERBS: &[Verb] = &[
         ..INSIDE
     },
     Verb {
+        name: "reset",
+        keys: &[WHO],
+        example: "reset = \"a\"",
+        doc: "Resets the connections that a host has through such streams, at both ends. Both hosts stay up.",
+        ..Verb::PLAIN
+    },
+    Verb {
         name: "reset_mid_message",
         example: "reset_mid_message = \"a\"",
         doc: "Makes half of the reads from such a stream return a part of the data, and then resets the connection.",
@@ -107,7 +114,7 @@ const OWN_VERBS: &[Verb] = &[
         name: "fail_sync",
         example: "fail_sync = \"a\"",
         doc: "Makes the syncs of `firedrill_turmoil::fs` fail with EIO. No later sync writes their data, which stays readable until the \
-              host goes down.",
+              host loses power or writes to the same page.",
         ..INSIDE
     },
     Verb {

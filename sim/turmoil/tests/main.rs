@@ -6,6 +6,7 @@ mod common;
 mod context;
 mod crashes;
 mod faults;
+mod full_disk;
 mod kept;
 mod like_tokio;
 mod options;

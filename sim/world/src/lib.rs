@@ -56,6 +56,8 @@
 
 mod capture;
 mod clock;
+#[doc(hidden)]
+pub mod crash;
 mod directory;
 mod disk;
 mod fault_log;

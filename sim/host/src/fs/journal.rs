@@ -8,16 +8,20 @@ mod attributes;
 mod ext4;
 mod failure;
 mod loss;
-mod sectors;
+mod undo;
 mod volumes;
 mod writeback;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::ops::Range;
 
+pub(crate) use firedrill_world::crash::Fate;
+use firedrill_world::crash::{self, Moment};
+
 pub(crate) use self::ext4::Scope;
 use self::ext4::{Commits, DelayedAllocation};
-pub(crate) use self::loss::{Fate, Loss, Lost, LostKind, Promises, Protection};
+pub(crate) use self::loss::{Loss, Lost, LostKind, Promises, Protection};
+use self::undo::{Undo, cost};
 pub(super) use self::volumes::{VolumeJournal, VolumeJournals};
 use self::writeback::Timers;
 use super::data::Pages;
@@ -29,8 +33,7 @@ use crate::observe::recording::{Stamp, stamp};
 const NAME_CHANGES_MAX: usize = 4096;
 const UNDO_BYTES_MAX: usize = 128 << 20;
 
-/// A place in the order of all changes.
-type Moment = u64;
+type Change = crash::Change<Undo>;
 
 /// What a program wants to be durable.
 pub(crate) enum Sync {
@@ -57,69 +60,23 @@ impl Sync {
     pub(crate) fn began(&self) -> Moment {
         match self {
             Self::File { began, .. } | Self::Directory(_, began) | Self::Everything(began) => *began,
-            Self::Parts(parts) => parts.first().map_or(0, |part| part.began),
+            Self::Parts(parts) => parts.first().map_or(0, |part| part.synced.began),
         }
     }
 }
 
-/// What was in part of a file when a sync of that part began.
+/// The sync of a part of a file.
 pub(crate) struct Part {
     ino: Ino,
-    at: u64,
-    bytes: Vec<u8>,
-    began: Moment,
+    synced: crash::Part,
     commits: Moment,
-}
-
-impl Part {
-    const fn end(&self) -> u64 {
-        self.at + self.bytes.len() as u64
-    }
-
-    const fn covers(&self, at: u64, bytes: &[u8]) -> bool {
-        self.at <= at && at + bytes.len() as u64 <= self.end()
-    }
-}
-
-/// How to undo a change of a file.
-struct Change {
-    moment: Moment,
-    at: Stamp,
-    /// The offsets that it wrote.
-    written: Range<u64>,
-    length: u64,
-    real_length: u64,
-    /// What was at the start of `written`.
-    bytes: Vec<u8>,
-    /// What a truncation cut off.
-    pages: Pages,
-    /// Whether it is the first write to one of its blocks.
-    fills_block: bool,
-}
-
-impl Change {
-    const fn is_resize(&self) -> bool {
-        self.written.start == self.written.end
-    }
-
-    const fn shortens(&self) -> bool {
-        self.is_resize() && self.written.start < self.length
-    }
-
-    const fn appends(&self) -> bool {
-        !self.is_resize() && self.written.end > self.length
-    }
-
-    fn cost(&self) -> usize {
-        size_of::<Self>() + self.bytes.len() + self.pages.len() * PAGE as usize
-    }
 }
 
 #[derive(Default)]
 struct Unsynced {
     changes: VecDeque<Change>,
     /// Parts that are durable whatever is undone.
-    parts: Vec<Part>,
+    parts: Vec<crash::Part>,
     allocation: DelayedAllocation,
 }
 
@@ -127,7 +84,7 @@ impl Unsynced {
     /// Makes the changes before a moment durable. Returns whether others are left.
     fn keep_until(&mut self, moment: Moment, undo_bytes: &mut usize) -> bool {
         while let Some(kept) = self.changes.pop_front_if(|change| change.moment < moment) {
-            *undo_bytes -= kept.cost();
+            *undo_bytes -= cost(&kept);
             self.allocation.note_writeback();
         }
         let first = self.changes.front().map(|change| change.moment);
@@ -155,6 +112,14 @@ impl NameChange {
     fn directories(&self) -> impl Iterator<Item = Ino> {
         let (first, last) = (self.entries[0].0, self.entries[self.entries.len() - 1].0);
         std::iter::once(first).chain((last != first).then_some(last))
+    }
+
+    fn outline(&self) -> crash::NameChange<Ino> {
+        crash::NameChange {
+            moment: self.moment,
+            directories: self.directories().collect(),
+            moves_directory: self.moves_directory,
+        }
     }
 }
 
@@ -185,7 +150,7 @@ impl Journal {
     }
 
     fn note(&mut self, ino: Ino, change: Change, ends_in_hole: bool) {
-        self.undo_bytes += change.cost();
+        self.undo_bytes += cost(&change);
         let file = self.files.entry(ino).or_default();
         file.allocation.note(&change, ends_in_hole);
         file.changes.push_back(change);
@@ -245,18 +210,17 @@ impl Journal {
         self.names.retain(|change| !kept.contains(&change.moment));
     }
 
-    fn keep_part(&mut self, part: Part) {
-        let ino = part.ino;
+    fn keep_part(&mut self, ino: Ino, part: crash::Part) {
         let Some(file) = self.files.get_mut(&ino) else { return };
         file.allocation.note_writeback();
-        file.parts.retain(|old| old.began > part.began || !part.covers(old.at, &old.bytes));
+        file.parts.retain(|old| old.began > part.began || !part.covers(old));
         // Undoing these would change nothing any more.
         let end = part.end();
         file.changes.retain(|change| {
             let Range { start, end: written_end } = change.written;
             let is_void =
                 change.moment < part.began && start < written_end && part.at <= start && written_end <= end;
-            self.undo_bytes -= if is_void { change.cost() } else { 0 };
+            self.undo_bytes -= if is_void { cost(change) } else { 0 };
             !is_void
         });
         file.parts.push(part);
@@ -338,7 +302,8 @@ impl FileSystem {
 
         let moment = self.journal_for_change(ino).tick();
         let pages = change(self);
-        let change = Change { moment, at: stamp(), written, length, real_length, bytes, pages, fills_block };
+        let undo = Undo { at: stamp(), real_length, pages, fills_block };
+        let change = Change { moment, written, length, bytes, undo };
         self.journal_of(ino).note(ino, change, ends_in_hole);
     }
 
@@ -402,12 +367,9 @@ impl FileSystem {
         if journal.files.get(&ino).is_some_and(|file| file.changes.iter().any(|change| change.length < end)) {
             dirty.insert(range.start.max(end - 1)..end);
         }
-        let part = |at: Range<u64>| Part {
-            ino,
-            at: at.start,
-            bytes: self.peek(ino, at.start, (at.end - at.start) as usize),
-            began,
-            commits,
+        let part = |at: Range<u64>| {
+            let bytes = self.peek(ino, at.start, (at.end - at.start) as usize);
+            Part { ino, synced: crash::Part { at: at.start, bytes, began }, commits }
         };
         dirty.iter().map(part).collect()
     }
@@ -424,7 +386,7 @@ impl FileSystem {
                 for part in parts {
                     let journal = self.journal_of(part.ino);
                     journal.commit(part.commits);
-                    journal.keep_part(part);
+                    journal.keep_part(part.ino, part.synced);
                 }
             }
             Sync::Directory(ino, began) => {

@@ -77,7 +77,7 @@ pub(crate) const KEYS: &[(&str, &str)] = &[
     ),
     (
         "power_loss",
-        "Whether a power loss leaves unsynced data \"lost\", \"kept\", \"torn\" or \"mixed\", or keeps only \"overwrites\" [default: the seed decides].",
+        "Whether a power loss leaves unsynced data \"lost\", \"kept\", \"torn\", \"cut\", \"reordered\" or \"mixed\", or keeps only \"overwrites\" [default: the seed decides].",
     ),
     (
         "preempt",

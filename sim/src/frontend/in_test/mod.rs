@@ -283,7 +283,7 @@ impl<D: Engine> Player<D> {
         }
         if actions.iter().any(|action| action.args.truth("power_loss")) && printed.contains("has not ended") {
             lines.push(
-                "  After a power loss, a read without a timeout never ends. If the code relies on TCP keepalive, add .without_power_loss()."
+                "  After a power loss, a read without a timeout never ends. If the code relies on TCP keepalive, add .crashes_close_connections()."
                     .to_owned(),
             );
         }

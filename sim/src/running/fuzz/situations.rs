@@ -341,6 +341,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "broken reconnect",
         about: "A connection is reset, and so is the handshake of the next one.",
+        on_turmoil: Some(TestFault::Reset),
         tests_reconnection: true,
         conditions: &[Condition::IsCalled],
         strikes: 6,

@@ -18,6 +18,7 @@ pub(super) enum TestFault {
     ShortReads,
     ShortWrites,
     Truncation,
+    Reset,
     Disk,
     FailedSync,
     /// A crash, with the links to the host held until it is back.
@@ -46,6 +47,7 @@ impl TestFault {
             Self::ShortReads => &["short_reads"],
             Self::ShortWrites => &["short_writes"],
             Self::Truncation => &["reset_mid_message"],
+            Self::Reset => &["reset"],
             Self::Disk => &["disk"],
             Self::FailedSync => &["fail_sync"],
             Self::DelayedTask => &["delay_task"],
@@ -57,7 +59,7 @@ impl Facility {
     /// The one without which a verb has no effect.
     pub(super) fn of(verb: &Verb) -> Option<Self> {
         match verb.name {
-            "short_reads" | "short_writes" | "reset_mid_message" => Some(Self::Streams),
+            "reset" | "short_reads" | "short_writes" | "reset_mid_message" => Some(Self::Streams),
             "disk" | "fail_sync" => Some(Self::Files),
             "delay_task" => Some(Self::Barriers),
             _ => None,

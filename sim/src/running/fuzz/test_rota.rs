@@ -90,7 +90,7 @@ impl TestRota<'_> {
         } else if is_ruled_out {
             Some("`spare`, `faults` or `targets` rules it out")
         } else if fault == TestFault::PowerLoss && !self.loses_power {
-            Some("`without_power_loss` rules it out")
+            Some("`crashes_close_connections` rules it out")
         } else {
             lacking.map(Facility::advice)
         };

@@ -227,7 +227,7 @@ impl Aims {
                 action
                     .with("target", Target::Hosts([pair.hosts.clone(), clients.unwrap_or_default()].concat()))
             }
-            TestFault::Crash => action.with("target", victim),
+            TestFault::Crash | TestFault::Reset => action.with("target", victim),
             TestFault::PowerLoss => action.with("target", victim).with(POWER_LOSS, Value::Truth(true)),
             TestFault::ClockStep => (pair.situation.values)(action, draw).with("target", victim),
             TestFault::Partition if action.is("isolate") => action.with("target", victim),
@@ -282,7 +282,7 @@ const fn stops_no_work(kind: TestFault) -> bool {
 
 fn length_ms(pair: &Pair, draw: &mut Draw<'_>) -> u64 {
     match pair.situation.on_turmoil.expect("a test has only situations that turmoil can express") {
-        TestFault::ClockStep => 1,
+        TestFault::ClockStep | TestFault::Reset => 1,
         TestFault::Crash | TestFault::PowerLoss | TestFault::DelayedTask => millis(draw.span(10, 2)),
         TestFault::EarlyRequest => draw.between(SHORT_OUTAGE_MS),
         TestFault::Disk if pair.situation.length == Length::Long => draw.between(SPLIT_MS),

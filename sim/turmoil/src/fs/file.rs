@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use firedrill::scenario::Operation;
+use firedrill_world::crash::Moment;
 
 use super::blocking::Metadata;
 use crate::io::HostIo;
@@ -147,8 +148,8 @@ impl File {
 
     /// Makes the contents durable. The name of a new file needs a sync of its directory.
     pub fn sync_all(&self) -> io::Result<()> {
-        self.begin_sync();
-        self.finish_sync()
+        let began = self.begin_sync()?;
+        self.finish_sync(began)
     }
 
     /// The same as [`sync_all`](Self::sync_all), since the length is the only metadata.
@@ -157,12 +158,14 @@ impl File {
     }
 
     /// A breakpoint at a sync comes before its effect.
-    pub(super) fn begin_sync(&self) {
+    pub(super) fn begin_sync(&self) -> io::Result<Moment> {
+        let began = self.host.on_disk(|disk| Ok(disk.tick()))?;
         report(&self.host, Operation::Sync, &self.path);
+        Ok(began)
     }
 
-    pub(super) fn finish_sync(&self) -> io::Result<()> {
-        self.host.sync(self.inode)
+    pub(super) fn finish_sync(&self, began: Moment) -> io::Result<()> {
+        self.host.sync(self.inode, began)
     }
 
     /// Truncates the file, or extends it with zeros.
@@ -206,26 +209,34 @@ impl File {
         })
     }
 
-    /// Returns where the bytes end. As on Linux, a file that was opened to append ignores the offset.
-    pub(super) fn write_to(&self, bytes: &[u8], offset: u64) -> io::Result<u64> {
+    /// Writes as many of the bytes as the disk has room for. As on Linux, a file that was opened to append ignores the offset.
+    pub(super) fn write_to(&self, bytes: &[u8], offset: u64) -> io::Result<Written> {
         if !self.options.may_write() {
             return Err(io::Error::from_raw_os_error(EBADF));
         }
         if bytes.is_empty() {
-            return Ok(offset);
+            return Ok(Written { count: 0, end: offset });
         }
 
         let length = self.metadata()?.len();
         let offset = if self.options.append { length } else { offset };
-        let end = offset.saturating_add(bytes.len() as u64);
+        let mut end = offset.saturating_add(bytes.len() as u64);
         if end > length {
-            self.host.allocate()?;
+            end = self.host.allocate_until(self.inode, length.max(offset)..end)?;
         }
 
-        self.host.on_disk(|disk| disk.write(self.inode, offset, bytes))?;
+        let count = usize::try_from(end - offset).expect("it is at most the number of bytes");
+        self.host.on_disk(|disk| disk.write(self.inode, offset, &bytes[..count]))?;
         report(&self.host, Operation::Write, &self.path);
-        Ok(end)
+        Ok(Written { count, end })
     }
+}
+
+/// The result of one write.
+pub(super) struct Written {
+    pub(super) count: usize,
+    /// The offset behind its last byte.
+    end: u64,
 }
 
 impl Read for &File {
@@ -238,9 +249,9 @@ impl Read for &File {
 
 impl Write for &File {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let end = self.write_to(bytes, self.cursor.load(Relaxed))?;
+        let Written { count, end } = self.write_to(bytes, self.cursor.load(Relaxed))?;
         self.cursor.store(end, Relaxed);
-        Ok(bytes.len())
+        Ok(count)
     }
 
     fn flush(&mut self) -> io::Result<()> {
@@ -291,6 +302,6 @@ impl std::os::unix::fs::FileExt for File {
     }
 
     fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<usize> {
-        self.write_to(bytes, offset).map(|_| bytes.len())
+        self.write_to(bytes, offset).map(|written| written.count)
     }
 }

@@ -7,6 +7,8 @@
 //! async fn append(record: &[u8]) -> std::io::Result<()> {
 //!     let mut journal = fs::OpenOptions::new().create(true).append(true).open("/journal").await?;
 //!     journal.write_all(record).await?;
+//!     // Only this reports a full disk. As in tokio, the sync would succeed without the record.
+//!     journal.flush().await?;
 //!     // A drill can cut the power here, and leave half of the record.
 //!     journal.sync_data().await
 //! }

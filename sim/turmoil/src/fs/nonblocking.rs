@@ -1,9 +1,12 @@
-//! The functions and types of `tokio::fs`. Each waits until its host may go on, and then makes the blocking call.
+//! The functions and types of `tokio::fs`. Each waits until its host may go on, makes the blocking call, and yields.
+//!
+//! tokio makes such calls on another thread, so other tasks run during each of them.
 
 use std::future::poll_fn;
 use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::path::Path;
 use std::pin::Pin;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, ready};
 
 use tokio::io::{AsyncRead, AsyncSeek, AsyncWrite, ReadBuf};
@@ -12,9 +15,22 @@ use super::blocking::{self, Metadata, ReadDir};
 use super::{file, host};
 use crate::io::HostIo;
 
-/// As `tokio::fs::File`. A write is complete when it returns.
+/// As `tokio::fs::File`. A write reports its error only from the next write or `flush`, and never from a sync.
 #[derive(Debug)]
-pub struct File(file::File);
+pub struct File {
+    inner: file::File,
+    background: Mutex<Background>,
+}
+
+/// What tokio's other thread would be doing for a file.
+#[derive(Debug)]
+struct Background {
+    /// Whether the next call has to yield first, because it would wait for that thread.
+    is_busy: bool,
+    /// Whether a read or a seek has yielded already.
+    has_waited: bool,
+    write_error: Option<io::Error>,
+}
 
 /// As `tokio::fs::OpenOptions`.
 #[derive(Debug, Clone, Default)]
@@ -26,6 +42,27 @@ async fn until_ready(host: &HostIo) {
 
 async fn until_disk_answers(host: &HostIo) {
     poll_fn(|context| host.poll_disk(context)).await;
+}
+
+/// Lets the other tasks run once.
+fn yield_once<T>(context: &Context<'_>) -> Poll<T> {
+    context.waker().wake_by_ref();
+    Poll::Pending
+}
+
+/// Makes a blocking call. It has its effect even if the future is dropped while it yields.
+async fn in_background<T>(host: &HostIo, call: impl FnOnce() -> T) -> T {
+    until_ready(host).await;
+    let result = call();
+
+    let mut has_yielded = false;
+    poll_fn(
+        |context| {
+            if std::mem::replace(&mut has_yielded, true) { Poll::Ready(()) } else { yield_once(context) }
+        },
+    )
+    .await;
+    result
 }
 
 impl OpenOptions {
@@ -72,8 +109,7 @@ impl OpenOptions {
 
     /// Opens a file on the disk of the running host.
     pub async fn open<P: AsRef<Path>>(&self, path: P) -> io::Result<File> {
-        until_ready(&host()).await;
-        self.0.open(path).map(File)
+        in_background(&host(), || self.0.open(path)).await.map(File::from_std)
     }
 }
 
@@ -100,26 +136,29 @@ impl File {
 
     /// Wraps a file with blocking calls.
     pub const fn from_std(file: file::File) -> Self {
-        Self(file)
+        Self {
+            inner: file,
+            background: Mutex::new(Background { is_busy: false, has_waited: false, write_error: None }),
+        }
     }
 
     /// The same file with blocking calls. As in turmoil, this is not `async`.
     pub fn into_std(self) -> file::File {
-        self.0
+        self.inner
     }
 
     /// Makes the contents durable. The name of a new file needs a sync of its directory.
     pub async fn sync_all(&self) -> io::Result<()> {
-        until_ready(&self.0.host).await;
-        self.0.begin_sync();
+        let host = &self.inner.host;
+        let began = in_background(host, || self.inner.begin_sync()).await?;
 
-        let latency = self.0.host.sync_latency();
+        let latency = host.sync_latency();
         if !latency.is_zero() {
             tokio::time::sleep(latency).await;
         }
 
-        until_disk_answers(&self.0.host).await;
-        self.0.finish_sync()
+        until_disk_answers(host).await;
+        self.inner.finish_sync(began)
     }
 
     /// The same as [`sync_all`](Self::sync_all), since the length is the only metadata.
@@ -129,31 +168,54 @@ impl File {
 
     /// Truncates the file, or extends it with zeros.
     pub async fn set_len(&self, size: u64) -> io::Result<()> {
-        until_ready(&self.0.host).await;
-        self.0.set_len(size)
+        in_background(&self.inner.host, || self.inner.set_len(size)).await
     }
 
     /// Its length and type.
     pub async fn metadata(&self) -> io::Result<Metadata> {
-        until_ready(&self.0.host).await;
-        self.0.metadata()
+        in_background(&self.inner.host, || self.inner.metadata()).await
     }
 
     /// Another handle with the same cursor.
     pub async fn try_clone(&self) -> io::Result<Self> {
-        self.0.try_clone().map(Self)
+        in_background(&self.inner.host, || self.inner.try_clone()).await.map(Self::from_std)
     }
 
     /// Reads at an offset, and leaves the cursor alone.
     pub async fn read_at(&self, buffer: &mut [u8], offset: u64) -> io::Result<usize> {
-        until_ready(&self.0.host).await;
-        self.0.read_from(buffer, offset)
+        in_background(&self.inner.host, || self.inner.read_from(buffer, offset)).await
     }
 
-    /// Writes at an offset, and leaves the cursor alone.
+    /// Writes at an offset, and leaves the cursor alone. On a full disk it may take only a part of the bytes.
     pub async fn write_at(&self, bytes: &[u8], offset: u64) -> io::Result<usize> {
-        until_ready(&self.0.host).await;
-        self.0.write_to(bytes, offset).map(|_| bytes.len())
+        let written = in_background(&self.inner.host, || self.inner.write_to(bytes, offset)).await?;
+        Ok(written.count)
+    }
+
+    fn background(&self) -> MutexGuard<'_, Background> {
+        self.background.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Waits for the last write, and returns its error.
+    fn poll_last_write(&self, context: &Context<'_>) -> Poll<io::Result<()>> {
+        if std::mem::take(&mut self.background().is_busy) {
+            return yield_once(context);
+        }
+        ready!(self.inner.host.poll_ready(context));
+
+        let error = self.background().write_error.take();
+        Poll::Ready(error.map_or(Ok(()), |error| Err(self.inner.host.deliver_late(error))))
+    }
+
+    /// Yields once before each call whose result has to come from the other thread.
+    fn poll_turn(&self, context: &Context<'_>) -> Poll<()> {
+        if !std::mem::replace(&mut self.background().has_waited, true) {
+            return yield_once(context);
+        }
+        ready!(self.inner.host.poll_ready(context));
+
+        self.background().has_waited = false;
+        Poll::Ready(())
     }
 }
 
@@ -163,9 +225,9 @@ impl AsyncRead for File {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        ready!(self.0.host.poll_ready(context));
+        ready!(self.poll_turn(context));
 
-        let count = (&self.0).read(buffer.initialize_unfilled())?;
+        let count = (&self.inner).read(buffer.initialize_unfilled())?;
         buffer.advance(count);
         Poll::Ready(Ok(()))
     }
@@ -173,12 +235,17 @@ impl AsyncRead for File {
 
 impl AsyncWrite for File {
     fn poll_write(self: Pin<&mut Self>, context: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        ready!(self.0.host.poll_ready(context));
-        Poll::Ready((&self.0).write(bytes))
+        ready!(self.poll_last_write(context))?;
+        let write_error = (&self.inner).write_all(bytes).err();
+
+        let mut background = self.background();
+        background.is_busy = true;
+        background.write_error = write_error;
+        Poll::Ready(Ok(bytes.len()))
     }
 
     fn poll_flush(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.0.host.poll_ready(context).map(Ok)
+        self.poll_last_write(context)
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
@@ -188,12 +255,12 @@ impl AsyncWrite for File {
 
 impl AsyncSeek for File {
     fn start_seek(self: Pin<&mut Self>, position: SeekFrom) -> io::Result<()> {
-        (&self.0).seek(position).map(drop)
+        (&self.inner).seek(position).map(drop)
     }
 
     fn poll_complete(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<u64>> {
-        ready!(self.0.host.poll_ready(context));
-        Poll::Ready((&self.0).stream_position())
+        ready!(self.poll_turn(context));
+        Poll::Ready((&self.inner).stream_position())
     }
 }
 
@@ -202,8 +269,7 @@ macro_rules! single_calls {
     ($($name:ident($($path:ident),+) -> $result:ty;)*) => {$(
         #[doc = concat!("As `tokio::fs::", stringify!($name), "`.")]
         pub async fn $name($($path: impl AsRef<Path>),+) -> io::Result<$result> {
-            until_ready(&host()).await;
-            blocking::$name($($path),+)
+            in_background(&host(), || blocking::$name($($path),+)).await
         }
     )*};
 }
@@ -265,7 +331,8 @@ pub async fn sync_dir(path: impl AsRef<Path>) -> io::Result<()> {
 
 /// As `tokio::fs::write`. It does not sync.
 pub async fn write(path: impl AsRef<Path>, contents: impl AsRef<[u8]>) -> io::Result<()> {
-    File::create(path).await?.write_at(contents.as_ref(), 0).await.map(drop)
+    let file = File::create(path).await?;
+    in_background(&host(), || (&file.inner).write_all(contents.as_ref())).await
 }
 
 /// As `tokio::fs::copy`.
@@ -274,8 +341,11 @@ pub async fn copy(from: impl AsRef<Path>, to: impl AsRef<Path>) -> io::Result<u6
     let mut source = blocking::open_to_copy(from.as_ref())?;
     let target = File::create(to).await?;
 
-    until_ready(&host()).await;
-    let mut bytes = Vec::new();
-    source.read_to_end(&mut bytes)?;
-    target.0.write_to(&bytes, 0)
+    in_background(&host(), || {
+        let mut bytes = Vec::new();
+        source.read_to_end(&mut bytes)?;
+        (&target.inner).write_all(&bytes)?;
+        Ok(bytes.len() as u64)
+    })
+    .await
 }

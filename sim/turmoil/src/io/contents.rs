@@ -1,181 +1,261 @@
-//! The bytes of one file: those that reads see, and those that a power loss leaves.
+//! The bytes of one file, and its changes since the last sync. The [crash model](firedrill_world::crash) decides what a power loss leaves of those.
 
-use firedrill_world::Rng;
+use std::collections::BTreeMap;
+use std::ops::Range;
 
-/// Disks write a sector atomically, and programs rely on that when they overwrite a header.
-const SECTOR_BYTES_MIN: usize = 512;
+use firedrill_world::crash::{self, Change, Draws, Fate, File as _, Guarantees, Moment, PAGE};
+use firedrill_world::{Rng, Seed};
 
-#[derive(Default)]
+/// What a test assumes of its disks.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Medium {
+    /// An append ends early only at a multiple of this offset.
+    pub(crate) append_unit: u64,
+    /// Whether appended data reaches the disk before the new length does.
+    pub(crate) orders_appends: bool,
+}
+
 pub(super) struct Contents {
-    pub(super) bytes: Vec<u8>,
-    durable: Vec<u8>,
-    /// The changes since the last sync, oldest first.
-    pending: Vec<Change>,
-    /// Whether a failed sync has dropped writes that reads still see.
-    has_dropped_writes: bool,
+    cache: Cache,
+    /// Oldest first.
+    unsynced: Vec<Change<CutOff>>,
+    /// What the disk has in place of the cached pages whose sync has failed, by offset.
+    stale: BTreeMap<u64, Vec<u8>>,
 }
 
-enum Change {
-    Write { offset: usize, bytes: Vec<u8> },
-    SetLength(usize),
+/// What reads see.
+struct Cache {
+    bytes: Vec<u8>,
+    medium: Medium,
 }
 
-impl Change {
-    fn apply(&self, file: &mut Vec<u8>) {
-        match self {
-            Self::Write { offset, bytes } => {
-                let end = offset + bytes.len();
-                file.resize(file.len().max(end), 0);
-                file[*offset..end].copy_from_slice(bytes);
-            }
-            Self::SetLength(length) => file.resize(*length, 0),
+/// The bytes that a truncation has removed.
+struct CutOff(Vec<u8>);
+
+/// Converts an offset within a file, which is in memory.
+fn index(offset: u64) -> usize {
+    usize::try_from(offset).expect("a file has at most 1 GiB")
+}
+
+impl crash::File for Cache {
+    type Undo = CutOff;
+
+    fn length(&self) -> u64 {
+        self.bytes.len() as u64
+    }
+
+    fn read(&mut self, at: u64, count: usize) -> Vec<u8> {
+        let rest = self.bytes.get(index(at)..).unwrap_or_default();
+        rest[..count.min(rest.len())].to_vec()
+    }
+
+    fn write(&mut self, at: u64, bytes: &[u8]) {
+        if !bytes.is_empty() {
+            let end = index(at) + bytes.len();
+            self.bytes.resize(self.bytes.len().max(end), 0);
+            self.bytes[index(at)..end].copy_from_slice(bytes);
         }
+    }
+
+    fn set_length(&mut self, length: u64) {
+        self.bytes.resize(index(length), 0);
+    }
+
+    fn undo(&mut self, change: &mut Change<CutOff>) {
+        self.set_length(change.length);
+        self.write(change.written.start, &change.bytes);
+        self.write(change.written.start, &change.undo.0);
+    }
+
+    fn append_unit(&self) -> u64 {
+        self.medium.append_unit
     }
 }
 
 impl Contents {
-    pub(super) fn write(&mut self, offset: usize, bytes: &[u8]) {
-        if !bytes.is_empty() {
-            self.change(Change::Write { offset, bytes: bytes.to_vec() });
-        }
+    pub(super) const fn new(medium: Medium) -> Self {
+        Self { cache: Cache { bytes: Vec::new(), medium }, unsynced: Vec::new(), stale: BTreeMap::new() }
     }
 
-    pub(super) fn set_length(&mut self, length: usize) {
-        self.change(Change::SetLength(length));
+    pub(super) fn bytes(&self) -> &[u8] {
+        &self.cache.bytes
     }
 
-    fn change(&mut self, change: Change) {
-        change.apply(&mut self.bytes);
-        self.pending.push(change);
-    }
-
-    pub(super) const fn has_unsynced(&self) -> bool {
-        !self.pending.is_empty() || self.has_dropped_writes
-    }
-
-    pub(super) fn sync(&mut self) {
-        self.pending.drain(..).for_each(|change| change.apply(&mut self.durable));
-    }
-
-    /// Linux marks the pages of a failed sync as clean, so no later sync writes them.
-    pub(super) fn fail_sync(&mut self) {
-        let before = self.pending.len();
-        self.pending.retain(|change| matches!(change, Change::SetLength(_)));
-        self.has_dropped_writes |= self.pending.len() < before;
-    }
-
-    /// Forgets the writes that a failed sync has dropped.
-    pub(super) fn evict(&mut self) {
-        if std::mem::take(&mut self.has_dropped_writes) {
-            self.bytes.clone_from(&self.durable);
-            self.pending.iter().for_each(|change| change.apply(&mut self.bytes));
-        }
-    }
-
-    pub(super) fn lose_unsynced(&mut self) {
-        self.pending.clear();
-        self.has_dropped_writes = false;
-        self.bytes.clone_from(&self.durable);
-    }
-
-    /// Keeps none of the unsynced changes, all of them, or those up to a write that is torn.
-    pub(super) fn lose_power(&mut self, sector_bytes: usize, rng: &mut Rng) {
-        if self.pending.is_empty() {
-            return self.evict();
+    pub(super) fn write(&mut self, moment: Moment, at: u64, bytes: &[u8]) {
+        if bytes.is_empty() {
+            return;
         }
 
-        let is_write = |index: &usize| matches!(self.pending[*index], Change::Write { .. });
-        let writes: Vec<usize> = (0..self.pending.len()).filter(is_write).collect();
-        let (whole, torn) = match rng.between(1, 5) {
-            1 => (0, None),
-            2 => (self.pending.len(), None),
-            _ if writes.is_empty() => (1 + pick(self.pending.len(), rng), None),
-            _ => {
-                let torn = writes[pick(writes.len(), rng)];
-                (torn, Some(torn))
+        // Linux may drop a clean page at any time. Just before a write is the worst time, since that would have saved the page.
+        let written = at..at + bytes.len() as u64;
+        self.evict(at / PAGE * PAGE..written.end);
+
+        let length = self.cache.length();
+        let replaced = self.cache.read(at, bytes.len());
+        self.cache.write(at, bytes);
+        self.unsynced.push(Change { moment, written, length, bytes: replaced, undo: CutOff(Vec::new()) });
+    }
+
+    pub(super) fn set_length(&mut self, moment: Moment, new_length: u64) {
+        let length = self.cache.length();
+        if new_length == length {
+            return;
+        }
+
+        self.evict(new_length.min(length) / PAGE * PAGE..u64::MAX);
+        let undo = CutOff(self.cache.read(new_length, usize::MAX));
+        self.cache.set_length(new_length);
+        self.unsynced.push(Change {
+            moment,
+            written: new_length..new_length,
+            length,
+            bytes: Vec::new(),
+            undo,
+        });
+    }
+
+    pub(super) fn has_unsynced(&self) -> bool {
+        !self.unsynced.is_empty() || !self.stale.is_empty()
+    }
+
+    /// Ends a sync, which covers only the changes from before it `began`.
+    pub(super) fn sync(&mut self, began: Moment) {
+        self.unsynced.retain(|change| change.moment >= began);
+    }
+
+    /// A page that was written during the sync stays dirty. `now` becomes the moment of that write.
+    pub(super) fn fail_sync(&mut self, began: Moment, now: Moment) {
+        let changes = std::mem::take(&mut self.unsynced);
+        let failure = crash::fail_sync(&mut self.cache, &changes, &[], began);
+
+        for (at, on_disk) in failure.stale {
+            let cached = self.cache.read(at, on_disk.len());
+            self.stale.insert(at, on_disk);
+            if failure.dirty_again.contains(&at) {
+                self.write(now, at, &cached);
             }
+        }
+    }
+
+    /// Drops the stale pages that begin within a range from the cache.
+    fn evict(&mut self, range: Range<u64>) {
+        for (at, on_disk) in self.stale.extract_if(range, |_, _| true) {
+            self.cache.write(at, &on_disk);
+        }
+    }
+
+    /// Without a `fate`, it draws one.
+    pub(super) fn lose_power(&mut self, fate: Option<Fate>, rng: &mut Rng) {
+        self.evict(0..u64::MAX);
+
+        let Medium { append_unit, orders_appends } = self.cache.medium;
+        let changes = std::mem::take(&mut self.unsynced);
+        let fate = fate.unwrap_or_else(|| Fate::draw(&changes, append_unit, rng));
+        let guarantees = if orders_appends {
+            Guarantees { ordered_from: 0, ..Guarantees::NONE }
+        } else {
+            Guarantees::NONE
         };
 
-        self.pending[..whole].iter().for_each(|change| change.apply(&mut self.durable));
-        if let Some(Change::Write { offset, bytes }) = torn.map(|torn| &self.pending[torn]) {
-            let kept = torn_length(*offset, bytes.len(), self.durable.len(), sector_bytes, rng);
-            if kept > 0 {
-                Change::Write { offset: *offset, bytes: bytes[..kept].to_vec() }.apply(&mut self.durable);
-            }
-        }
-        self.lose_unsynced();
+        let mut draws = Draws::new(fate, Seed::from_u64(rng.u64()).rng());
+        crash::roll_back(&mut self.cache, changes, &[], guarantees, &mut draws);
     }
-}
-
-/// How many bytes of a write survive if it is torn. Zero if it has no place to tear at.
-fn torn_length(
-    offset: usize,
-    length: usize,
-    file_length: usize,
-    sector_bytes: usize,
-    rng: &mut Rng,
-) -> usize {
-    let is_append = offset >= file_length;
-    let unit = if is_append { sector_bytes } else { sector_bytes.max(SECTOR_BYTES_MIN) };
-
-    let first = offset / unit + 1;
-    let last = (offset + length - 1) / unit;
-    if first > last { 0 } else { (first + pick(last - first + 1, rng)) * unit - offset }
-}
-
-/// A number below `count`.
-pub(super) fn pick(count: usize, rng: &mut Rng) -> usize {
-    usize::try_from(rng.between(0, count as u64 - 1)).expect("it is less than a `usize`")
 }
 
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
 
-    use firedrill_world::Seed;
+    use super::*;
 
-    use super::Contents;
+    const ORDERED: Medium = Medium { append_unit: 1, orders_appends: true };
 
-    /// What 200 power losses leave of a synced file after this write.
-    fn outcomes(synced: &[u8], offset: usize, bytes: &[u8], sector_bytes: usize) -> BTreeSet<Vec<u8>> {
+    fn synced(bytes: &[u8], medium: Medium) -> Contents {
+        let mut file = Contents::new(medium);
+        file.write(0, 0, bytes);
+        file.sync(1);
+        file
+    }
+
+    /// What 300 power losses leave of a file.
+    fn outcomes(file: impl Fn() -> Contents) -> BTreeSet<Vec<u8>> {
         let outcome = |seed| {
-            let mut file = Contents::default();
-            file.write(0, synced);
-            file.sync();
-
-            file.write(offset, bytes);
-            file.lose_power(sector_bytes, &mut Seed::from_u64(seed).rng());
-            file.bytes
+            let mut file = file();
+            file.lose_power(None, &mut Seed::from_u64(seed).rng());
+            file.cache.bytes
         };
-        (0..200).map(outcome).collect()
+        (0..300).map(outcome).collect()
+    }
+
+    fn texts(all: &[&str]) -> BTreeSet<Vec<u8>> {
+        all.iter().map(|text| text.as_bytes().to_vec()).collect()
     }
 
     #[test]
-    fn an_append_is_torn_at_each_boundary_and_synced_bytes_stay() {
-        let set = |all: &[&str]| all.iter().map(|text| text.as_bytes().to_vec()).collect();
+    fn an_append_is_cut_at_each_boundary_and_may_lack_its_data() {
+        let appended = |medium| {
+            outcomes(|| {
+                let mut file = synced(b"ab", medium);
+                file.write(1, 2, b"cde");
+                file
+            })
+        };
 
-        assert_eq!(outcomes(b"ab", 2, b"cde", 1), set(&["ab", "abc", "abcd", "abcde"]));
-        assert_eq!(outcomes(b"ab", 2, b"cde", 4), set(&["ab", "abcd", "abcde"]));
-        assert_eq!(outcomes(b"ab", 2, b"cde", 512), set(&["ab", "abcde"]));
+        assert_eq!(appended(ORDERED), texts(&["ab", "abc", "abcd", "abcde"]));
+        assert_eq!(appended(Medium { append_unit: 4, ..ORDERED }), texts(&["ab", "abcd", "abcde"]));
+        assert_eq!(
+            appended(Medium { append_unit: 512, orders_appends: false }),
+            texts(&["ab", "ab\0\0\0", "abcde"])
+        );
     }
 
     #[test]
-    fn an_overwrite_is_torn_only_between_sectors() {
-        let new_bytes = |file: &Vec<u8>| file.iter().filter(|byte| **byte == 1).count();
-        let all: Vec<usize> = outcomes(&[0; 1_024], 500, &[1; 20], 1).iter().map(new_bytes).collect();
-        assert_eq!(all, [0, 12, 20]);
+    fn sectors_survive_independently_and_each_as_a_whole() {
+        let all = outcomes(|| {
+            let mut file = synced(&[0; 1_024], ORDERED);
+            file.write(1, 600, &[1; 20]);
+            file.write(2, 0, &[2; 7]);
+            file
+        });
+
+        let count = |file: &[u8], value| file.iter().filter(|byte| **byte == value).count();
+        let counts: BTreeSet<_> = all.iter().map(|file| (count(file, 1), count(file, 2))).collect();
+        assert_eq!(counts, [(0, 0), (0, 7), (20, 0), (20, 7)].into());
     }
 
     #[test]
-    fn no_later_sync_writes_what_a_failed_one_has_dropped() {
-        let mut file = Contents::default();
-        file.write(0, b"ab");
-        file.fail_sync();
-        file.write(2, b"cd");
-        file.sync();
-        assert_eq!(file.bytes, b"abcd");
+    fn a_truncation_can_be_undone() {
+        let all = outcomes(|| {
+            let mut file = synced(b"abcd", ORDERED);
+            file.set_length(1, 1);
+            file
+        });
+        assert!(all.is_superset(&texts(&["a", "abcd"])), "{all:?}");
+    }
 
-        file.evict();
-        assert_eq!(file.bytes, b"\0\0cd");
+    #[test]
+    fn a_sync_does_not_cover_a_write_that_came_after_it_began() {
+        let all = outcomes(|| {
+            let mut file = Contents::new(ORDERED);
+            file.write(0, 0, b"a");
+            file.write(1, 1, b"b");
+            file.sync(1);
+            file
+        });
+        assert_eq!(all, texts(&["a", "ab"]));
+    }
+
+    #[test]
+    fn the_data_of_a_failed_sync_can_be_read_and_is_never_written() {
+        let mut file = synced(b"a", ORDERED);
+        file.write(1, 1, b"b");
+        file.fail_sync(2, 2);
+        file.sync(3);
+        assert_eq!(file.bytes(), b"ab");
+
+        file.write(3, 2, b"c");
+        file.sync(4);
+        file.lose_power(Some(Fate::Kept), &mut Seed::from_u64(1).rng());
+        assert_eq!(file.bytes(), b"a\0c");
     }
 }

@@ -10,13 +10,14 @@ use std::io::{self, ErrorKind};
 use std::path::{Component, Path, PathBuf};
 
 use firedrill_world::Rng;
+use firedrill_world::crash::{self, Fate, Moment};
 
-use super::contents::{Contents, pick};
+use super::contents::{Contents, Medium};
 
-/// Files are kept in memory twice, also where they are sparse.
+/// Files are kept in memory, also where they are sparse.
 const FILE_BYTES_MAX: u64 = 1 << 30;
-/// The share of power losses that lose all unsynced changes of directories.
-const LOSES_ALL_NAMES_PPM: u32 = 700_000;
+/// The share of power losses that lose all unsynced changes of directories. A missing sync of a directory shows only then.
+const LOSES_ALL_NAMES_PPM: u32 = 550_000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Inode(usize);
@@ -62,10 +63,17 @@ impl fmt::Display for Loss {
 
 /// A name in a directory.
 type Entry = (Inode, OsString);
+
 /// Entries that change atomically, each with its new inode.
-type NameChange = Vec<(Entry, Option<Inode>)>;
+struct NameChange {
+    moment: Moment,
+    entries: Vec<(Entry, Option<Inode>)>,
+}
 
 pub(crate) struct Disk {
+    medium: Medium,
+    /// The moment of the next change.
+    next: Moment,
     /// `None` is a directory.
     inodes: Vec<Option<Contents>>,
     names: BTreeMap<Entry, Inode>,
@@ -83,18 +91,24 @@ struct Resolved {
     inode: Option<Inode>,
 }
 
-impl Default for Disk {
-    fn default() -> Self {
+impl Disk {
+    pub(super) fn new(medium: Medium) -> Self {
         Self {
+            medium,
+            next: 0,
             inodes: vec![None],
             names: BTreeMap::new(),
             durable_names: BTreeMap::new(),
             pending: Vec::new(),
         }
     }
-}
 
-impl Disk {
+    /// Returns a moment after all changes so far, and before all later ones.
+    pub(crate) const fn tick(&mut self) -> Moment {
+        self.next += 1;
+        self.next - 1
+    }
+
     /// A relative path begins at the root.
     fn resolve(&self, path: &Path) -> io::Result<Resolved> {
         if path.as_os_str().is_empty() {
@@ -150,7 +164,8 @@ impl Disk {
         Ok(entry.filter(|_| inode.is_none()).ok_or(ErrorKind::AlreadyExists)?)
     }
 
-    fn change_names(&mut self, change: NameChange) {
+    fn change_names(&mut self, entries: Vec<(Entry, Option<Inode>)>) {
+        let change = NameChange { moment: self.tick(), entries };
         apply(&change, &mut self.names);
         self.pending.push(change);
     }
@@ -159,7 +174,7 @@ impl Disk {
         let entry = self.vacant_entry(path)?;
         let inode = Inode(self.inodes.len());
 
-        self.inodes.push((!is_directory).then(Contents::default));
+        self.inodes.push((!is_directory).then(|| Contents::new(self.medium)));
         self.change_names(vec![(entry, Some(inode))]);
         Ok(inode)
     }
@@ -216,7 +231,7 @@ impl Disk {
     }
 
     pub(crate) fn bytes(&self, inode: Inode) -> io::Result<&[u8]> {
-        Ok(&self.inodes[inode.0].as_ref().ok_or(ErrorKind::IsADirectory)?.bytes)
+        Ok(self.inodes[inode.0].as_ref().ok_or(ErrorKind::IsADirectory)?.bytes())
     }
 
     fn contents(&mut self, inode: Inode) -> &mut Contents {
@@ -224,31 +239,35 @@ impl Disk {
     }
 
     pub(crate) fn write(&mut self, inode: Inode, offset: u64, bytes: &[u8]) -> io::Result<()> {
-        let end = within_limit(offset.saturating_add(bytes.len() as u64))?;
-        self.contents(inode).write(end - bytes.len(), bytes);
+        check_length(offset.saturating_add(bytes.len() as u64))?;
+        let moment = self.tick();
+        self.contents(inode).write(moment, offset, bytes);
         Ok(())
     }
 
     pub(crate) fn set_length(&mut self, inode: Inode, length: u64) -> io::Result<()> {
-        self.contents(inode).set_length(within_limit(length)?);
+        check_length(length)?;
+        let moment = self.tick();
+        self.contents(inode).set_length(moment, length);
         Ok(())
     }
 
-    /// The sync of a file does not make its name durable.
-    pub(super) fn sync(&mut self, inode: Inode) {
+    /// Ends a sync that has begun at this moment. The sync of a file does not make its name durable.
+    pub(super) fn sync(&mut self, inode: Inode, began: Moment) {
         match &mut self.inodes[inode.0] {
-            Some(contents) => contents.sync(),
-            None => self.sync_directory(inode),
+            Some(contents) => contents.sync(began),
+            None => self.sync_directory(inode, began),
         }
     }
 
     /// Makes the entries of a directory durable, with the earlier changes of the same entries and the creation of the directory itself.
-    fn sync_directory(&mut self, directory: Inode) {
+    fn sync_directory(&mut self, directory: Inode, began: Moment) {
         let mut entries: BTreeSet<Entry> = BTreeSet::new();
         let mut directories = BTreeSet::from([directory]);
         let mut is_synced = vec![false; self.pending.len()];
 
-        for (change, is_synced) in self.pending.iter().zip(&mut is_synced).rev() {
+        let earlier = self.pending.iter().zip(&mut is_synced).filter(|(change, _)| change.moment < began);
+        for (NameChange { entries: change, .. }, is_synced) in earlier.rev() {
             if let [((parent, _), Some(created))] = change[..]
                 && directories.contains(&created)
             {
@@ -267,11 +286,18 @@ impl Disk {
         }
     }
 
-    pub(super) fn fail_sync(&mut self, inode: Inode) {
-        self.inodes[inode.0].iter_mut().for_each(Contents::fail_sync);
+    pub(super) fn fail_sync(&mut self, inode: Inode, began: Moment) {
+        let now = self.tick();
+        self.inodes[inode.0].iter_mut().for_each(|contents| contents.fail_sync(began, now));
     }
 
-    pub(super) fn suffer(&mut self, outage: Outage, sector_bytes: usize, rng: &mut Rng) -> Vec<Loss> {
+    pub(super) fn suffer(&mut self, outage: Outage, rng: &mut Rng) -> Vec<Loss> {
+        // The page cache outlives a process.
+        if outage == Outage::Process {
+            return Vec::new();
+        }
+
+        let fate = (outage == Outage::Total).then_some(Fate::Lost);
         let files_before = self.paths();
         let mut losses = Vec::new();
 
@@ -279,21 +305,17 @@ impl Disk {
             let Some(contents) = contents.as_mut().filter(|contents| contents.has_unsynced()) else {
                 continue;
             };
-            let before = contents.bytes.clone();
-            match outage {
-                Outage::Process => contents.evict(),
-                Outage::Power => contents.lose_power(sector_bytes, rng),
-                Outage::Total => contents.lose_unsynced(),
-            }
+            let before = contents.bytes().to_vec();
+            contents.lose_power(fate, rng);
 
             let path = files_before.iter().find(|(_, inode)| *inode == Inode(index));
-            if let Some((path, _)) = path.filter(|_| contents.bytes != before) {
-                let length = contents.bytes.len();
+            if let Some((path, _)) = path.filter(|_| contents.bytes() != before) {
+                let length = contents.bytes().len();
                 losses.push(Loss::Data { path: path.clone(), length_before: before.len(), length });
             }
         }
 
-        self.lose_names(outage, rng);
+        self.lose_names(fate, rng);
         let files = self.paths();
         let changed: BTreeSet<&PathBuf> =
             files.symmetric_difference(&files_before).map(|(path, _)| path).collect();
@@ -320,20 +342,33 @@ impl Disk {
         paths
     }
 
-    fn lose_names(&mut self, outage: Outage, rng: &mut Rng) {
-        if outage == Outage::Process || self.pending.is_empty() {
-            return;
-        }
+    fn lose_names(&mut self, fate: Option<Fate>, rng: &mut Rng) {
+        let drawn = if rng.chance_ppm(LOSES_ALL_NAMES_PPM) { Fate::Lost } else { Fate::Mixed };
+        let fate = fate.unwrap_or(drawn);
 
-        let keeps_some = outage == Outage::Power && !rng.chance_ppm(LOSES_ALL_NAMES_PPM);
-        let kept = if keeps_some { 1 + pick(self.pending.len(), rng) } else { 0 };
-        self.pending.drain(..).take(kept).for_each(|change| apply(&change, &mut self.durable_names));
+        let outlines: Vec<_> = self.pending.iter().map(|change| self.outline(change)).collect();
+        let lost = crash::lost_names(&outlines, |_, changes| fate.reached(changes, rng));
+
+        for change in self.pending.drain(..).filter(|change| !lost.contains(&change.moment)) {
+            apply(&change, &mut self.durable_names);
+        }
         self.names.clone_from(&self.durable_names);
+    }
+
+    fn outline(&self, change: &NameChange) -> crash::NameChange<Inode> {
+        let mut directories: Vec<Inode> =
+            change.entries.iter().map(|((directory, _), _)| *directory).collect();
+        directories.dedup();
+
+        let links_directory =
+            change.entries.iter().any(|(_, inode)| inode.is_some_and(|inode| self.is_directory(inode)));
+        let moves_directory = links_directory && directories.len() > 1;
+        crash::NameChange { moment: change.moment, directories, moves_directory }
     }
 }
 
 fn apply(change: &NameChange, names: &mut BTreeMap<Entry, Inode>) {
-    for (entry, inode) in change {
+    for (entry, inode) in &change.entries {
         match inode {
             Some(inode) => names.insert(entry.clone(), *inode),
             None => names.remove(entry),
@@ -341,9 +376,11 @@ fn apply(change: &NameChange, names: &mut BTreeMap<Entry, Inode>) {
     }
 }
 
-fn within_limit(length: u64) -> io::Result<usize> {
-    let length = usize::try_from(length).ok().filter(|_| length <= FILE_BYTES_MAX);
-    length.ok_or_else(|| io::Error::new(ErrorKind::FileTooLarge, "a simulated file can have at most 1 GiB"))
+fn check_length(length: u64) -> io::Result<()> {
+    if length > FILE_BYTES_MAX {
+        return Err(io::Error::new(ErrorKind::FileTooLarge, "a simulated file can have at most 1 GiB"));
+    }
+    Ok(())
 }
 
 #[cfg(test)]
@@ -353,30 +390,30 @@ mod tests {
     use super::*;
 
     fn survivors(disk: &mut Disk, paths: &[&'static str]) -> Vec<&'static str> {
-        disk.suffer(Outage::Total, 1, &mut Seed::from_u64(1).rng());
+        disk.suffer(Outage::Total, &mut Seed::from_u64(1).rng());
         paths.iter().copied().filter(|path| disk.lookup(Path::new(path)).is_ok()).collect()
     }
 
     #[test]
     fn the_sync_of_a_directory_keeps_its_own_entries_and_no_others() {
-        let mut disk = Disk::default();
+        let mut disk = Disk::new(Medium { append_unit: 1, orders_appends: false });
         let paths = ["/a", "/a/b", "/a/other", "/a/b/file"];
         let inodes = paths.map(|path| disk.create(Path::new(path), path != "/a/b/file").unwrap());
 
-        disk.sync(inodes[1]);
+        disk.sync(inodes[1], Moment::MAX);
         assert_eq!(survivors(&mut disk, &paths), ["/a", "/a/b", "/a/b/file"]);
     }
 
     #[test]
     fn a_rename_between_directories_is_atomic_and_needs_a_sync() {
         for (is_synced, expected) in [(false, vec![]), (true, vec!["/to/file"])] {
-            let mut disk = Disk::default();
+            let mut disk = Disk::new(Medium { append_unit: 1, orders_appends: false });
             let [_, to] = ["/from", "/to"].map(|path| disk.create(Path::new(path), true).unwrap());
-            disk.sync(ROOT);
+            disk.sync(ROOT, Moment::MAX);
 
             let file = disk.create(Path::new("/from/file"), false).unwrap();
             disk.rename(Path::new("/from/file"), Path::new("/to/file")).unwrap();
-            disk.sync(if is_synced { to } else { file });
+            disk.sync(if is_synced { to } else { file }, Moment::MAX);
             assert_eq!(survivors(&mut disk, &["/from/file", "/to/file"]), expected);
         }
     }

@@ -3,14 +3,18 @@
 use std::any::TypeId;
 use std::fmt;
 use std::io;
+use std::net::SocketAddr;
+use std::ops::Range;
+use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
 use firedrill::scenario::Operation;
+use firedrill_world::crash::Moment;
 use firedrill_world::{DiskHealth, HostIx, Rng};
 
 use super::disk::{Disk, Inode};
-use super::{Ailment, End, Hold, RunIo, State};
+use super::{Ailment, End, Hold, ResetSignal, RunIo, State};
 use crate::logs;
 
 /// How long after an error of its disk a host may give up. Any later failure is its own.
@@ -120,6 +124,33 @@ impl HostIo {
         Err(self.disk_error(&mut state, ENOSPC))
     }
 
+    /// Returns the offset up to which a write may extend a file. On a full disk, the first such write can still fill the file's last block.
+    pub(crate) fn allocate_until(&self, inode: Inode, growth: Range<u64>) -> io::Result<u64> {
+        let mut state = self.run.state();
+        let (DiskHealth::Full(_), fault) = state.host(self.host).health else { return Ok(growth.end) };
+        state.mark(fault);
+
+        let unit = state.medium.append_unit;
+        let boundaries = growth.start / unit + 1..growth.end.div_ceil(unit);
+        if boundaries.is_empty() || !state.host(self.host).filled.insert(inode) {
+            return Err(self.disk_error(&mut state, ENOSPC));
+        }
+        Ok(state.rng.between(boundaries.start, boundaries.end - 1) * unit)
+    }
+
+    /// The program learns only now of an error that its disk had earlier, and may give up as if it were new.
+    pub(crate) fn deliver_late(&self, error: io::Error) -> io::Error {
+        if error.kind() == io::ErrorKind::StorageFull {
+            self.disk_error(&mut self.run.state(), ENOSPC);
+        }
+        error
+    }
+
+    /// Makes one end of a connection known to the verb `reset`.
+    pub(crate) fn add_connection(&self, local: SocketAddr, peer: SocketAddr) -> Arc<ResetSignal> {
+        self.run.state().connections.add(self.host, local, peer)
+    }
+
     /// How long a sync takes.
     pub(crate) fn sync_latency(&self) -> Duration {
         let mut state = self.run.state();
@@ -135,13 +166,13 @@ impl HostIo {
         latency
     }
 
-    pub(crate) fn sync(&self, inode: Inode) -> io::Result<()> {
+    pub(crate) fn sync(&self, inode: Inode, began: Moment) -> io::Result<()> {
         let mut state = self.run.state();
         self.powered_disk(&mut state)?;
         let host = state.host(self.host);
 
         if let Some(fault) = host.fault_of(Ailment::FailsSyncs) {
-            host.disk.fail_sync(inode);
+            host.disk.fail_sync(inode, began);
             state.mark(Some(fault));
             return Err(self.disk_error(&mut state, EIO));
         }
@@ -150,7 +181,7 @@ impl HostIo {
         if let (DiskHealth::Unsynced(_), fault) = host.health {
             state.mark(fault);
         } else {
-            host.disk.sync(inode);
+            host.disk.sync(inode, began);
         }
         Ok(())
     }

@@ -6,6 +6,7 @@
 mod contents;
 pub(crate) mod disk;
 mod host;
+mod resets;
 
 use std::any::TypeId;
 use std::cell::RefCell;
@@ -18,8 +19,11 @@ use firedrill::scenario::StepIx;
 use firedrill::system::CallWatch;
 use firedrill_world::{DiskHealth, FaultId, HostIx, Instant, Rng, Seed};
 
-use self::disk::{Disk, Loss, Outage};
+pub(crate) use self::contents::Medium;
+use self::disk::{Disk, Inode, Loss, Outage};
 pub(crate) use self::host::HostIo;
+use self::resets::Connections;
+pub(crate) use self::resets::ResetSignal;
 
 /// A fault that only these types can have.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,8 +42,8 @@ struct State {
     /// When the current tick began.
     now: Instant,
     rng: Rng,
-    /// A power loss tears an append only at a multiple of this.
-    sector_bytes: usize,
+    medium: Medium,
+    connections: Connections,
     /// They are added on first use, since the setup may run hosts before the run knows them.
     hosts: Vec<HostState>,
     /// The faults that have had an effect.
@@ -57,6 +61,8 @@ struct State {
 struct HostState {
     disk: Disk,
     health: (DiskHealth, Option<FaultId>),
+    /// The files that have used up their last block since the disk became full.
+    filled: BTreeSet<Inode>,
     ailments: Vec<(Token, FaultId, Ailment)>,
     /// `None` during the setup.
     role: Option<Role>,
@@ -96,11 +102,12 @@ thread_local! {
 }
 
 impl RunIo {
-    pub(crate) fn new(seed: &Seed, sector_bytes: usize) -> Self {
+    pub(crate) fn new(seed: &Seed, medium: Medium) -> Self {
         let state = State {
             now: Instant::ZERO,
             rng: seed.fork("io").rng(),
-            sector_bytes,
+            medium,
+            connections: Connections::default(),
             hosts: Vec::new(),
             met: Vec::new(),
             waiting: Vec::new(),
@@ -195,11 +202,21 @@ impl RunIo {
     pub(crate) fn suffer(&self, host: HostIx, outage: Outage) -> Vec<Loss> {
         let state = &mut *self.state();
         let Some(host) = state.hosts.get_mut(host.0) else { return Vec::new() };
-        host.disk.suffer(outage, state.sector_bytes, &mut state.rng)
+        host.disk.suffer(outage, &mut state.rng)
     }
 
     pub(crate) fn set_disk(&self, host: HostIx, health: DiskHealth, fault: FaultId) {
-        self.state().host(host).health = (health, Some(fault));
+        let mut state = self.state();
+        let host = state.host(host);
+        host.health = (health, Some(fault));
+        host.filled.clear();
+    }
+
+    /// Resets the connections of a host. Returns whether it had any.
+    pub(crate) fn reset(&self, host: HostIx) -> bool {
+        let ends = self.state().connections.take(host);
+        ends.iter().for_each(|end| end.raise());
+        !ends.is_empty()
     }
 
     /// Whether the calls of a host that starts now would succeed.
@@ -226,8 +243,10 @@ impl RunIo {
 
 impl State {
     fn host(&mut self, HostIx(index): HostIx) -> &mut HostState {
+        let medium = self.medium;
         let new = || HostState {
-            disk: Disk::default(),
+            disk: Disk::new(medium),
+            filled: BTreeSet::new(),
             health: (DiskHealth::GOOD, None),
             ailments: Vec::new(),
             role: None,

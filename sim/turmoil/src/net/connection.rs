@@ -3,6 +3,7 @@
 use std::io::{self, ErrorKind};
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
@@ -11,7 +12,7 @@ use firedrill_world::Rng;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Sleep, sleep};
 
-use crate::io::{Ailment, HostIo};
+use crate::io::{Ailment, HostIo, ResetSignal};
 
 /// The share of the calls that a fault strikes.
 const STRUCK_PPM: u32 = 500_000;
@@ -31,6 +32,7 @@ pub(super) struct Connection {
     stream: Option<turmoil::net::TcpStream>,
     /// `None` outside of a drill.
     host: Option<HostIo>,
+    reset: Arc<ResetSignal>,
     side: Side,
     pub(super) local: SocketAddr,
     pub(super) peer: SocketAddr,
@@ -57,9 +59,10 @@ impl Connection {
         let local = stream.local_addr()?;
         let peer = stream.peer_addr()?;
         let host = HostIo::current();
+        let reset = host.as_ref().map(|host| host.add_connection(local, peer)).unwrap_or_default();
 
         let connection =
-            Self { stream: Some(stream), host, side, local, peer, gap: None, is_shut_down: false };
+            Self { stream: Some(stream), host, reset, side, local, peer, gap: None, is_shut_down: false };
         connection.report(Operation::Connect);
         Ok(connection)
     }
@@ -78,6 +81,9 @@ impl Connection {
     /// The stream, once data may be taken from it.
     fn poll_readable(&mut self, context: &mut Context<'_>) -> Poll<io::Result<&mut turmoil::net::TcpStream>> {
         ready!(self.poll_host(context));
+        self.reset.register_reader(context.waker());
+        self.notice_reset();
+
         if let Some(gap) = &mut self.gap {
             ready!(gap.as_mut().poll(context));
             self.gap = None;
@@ -85,7 +91,14 @@ impl Connection {
         Poll::Ready(self.stream.as_mut().ok_or_else(|| ErrorKind::ConnectionReset.into()))
     }
 
+    fn notice_reset(&mut self) {
+        if self.reset.is_raised() {
+            self.stream = None;
+        }
+    }
+
     fn writable_stream(&mut self) -> io::Result<&mut turmoil::net::TcpStream> {
+        self.notice_reset();
         self.stream.as_mut().ok_or_else(|| ErrorKind::BrokenPipe.into())
     }
 
@@ -137,6 +150,7 @@ impl Connection {
 
     pub(super) fn poll_writable(&mut self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         ready!(self.poll_host(context));
+        self.reset.register_writer(context.waker());
         pin!(self.writable_stream()?.writable()).poll(context)
     }
 

@@ -149,6 +149,7 @@ impl Cluster<'_> {
     pub(super) fn begin_own_fault(&mut self, action: &Action, token: Token) -> Vec<Trace> {
         let hosts = action.args.hosts("target").iter().copied();
         let ailment = match action.verb.name {
+            "reset" => return hosts.map(|host| Trace::Acted(self.inside.io.reset(host))).collect(),
             "short_reads" => Ailment::ShortReads,
             "short_writes" => Ailment::ShortWrites,
             "reset_mid_message" => Ailment::ResetsMidMessage,

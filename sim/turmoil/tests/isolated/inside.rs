@@ -40,6 +40,7 @@ async fn journal() -> turmoil::Result {
     for _ in 0..3 {
         sleep(10).await?;
         journal.write_all(RECORD).await?;
+        journal.flush().await?;
         journal.sync_data().await?;
     }
     std::future::pending().await
@@ -120,10 +121,63 @@ fn a_host_may_give_up_on_a_failing_disk_and_restarts_once_that_works() {
     for fault in ["fail_sync = 'server'", "disk = { target = 'server', state = 'full' }"] {
         let step = format!("step = [{{ at = '15ms', {fault}, for = '200ms' }}]");
 
-        // The record of a failed sync is gone.
-        assert_eq!(lines(lone(journal, &step)), ["starts with 0", "starts with 10"], "{fault}");
-        assert_eq!(lines(lone(blocking_journal, &step)), ["starts with 0", "starts with 10"], "{fault}");
+        // The record of a failed sync is still in the page cache, and a full disk has taken the part up to offset 16.
+        let expected =
+            ["starts with 0", if fault.contains("full") { "starts with 16" } else { "starts with 20" }];
+        assert_eq!(lines(lone(journal, &step).sector_bytes(16)), expected, "{fault}");
+        assert_eq!(lines(lone(blocking_journal, &step).sector_bytes(16)), expected, "{fault}");
     }
+}
+
+#[test]
+fn a_host_may_give_up_on_an_error_that_it_gets_long_after_the_write() {
+    let late = || async {
+        tracing::info!("starts");
+        let mut file = fs::File::create("/file").await?;
+        sleep(5).await?;
+        file.write_all(b"x").await?;
+        file.sync_all().await?;
+
+        tracing::info!("has synced {} bytes", file.metadata().await?.len());
+        file.flush().await?;
+        std::future::pending().await
+    };
+
+    let step = "step = [{ at = '2ms', disk = { target = 'server', state = 'full' }, for = '50ms' }]";
+    assert_eq!(lines(lone(late, step)), ["starts", "has synced 0 bytes", "starts", "has synced 1 bytes"]);
+}
+
+#[test]
+fn tasks_overlap_at_each_call_on_a_file() {
+    let increments = || async {
+        let increment = async || fs::write("/count", [fs::read("/count").await?[0] + 1]).await;
+        fs::write("/count", [0]).await?;
+        tokio::try_join!(increment(), increment())?;
+
+        tracing::info!("counts {:?}", fs::read("/count").await?);
+        Ok(())
+    };
+    assert_eq!(lines(lone(increments, "")), ["counts [1]"]);
+}
+
+#[test]
+fn a_reset_ends_a_waiting_read_at_both_ends() {
+    async fn is_reset(mut stream: TcpStream) -> turmoil::Result {
+        assert_eq!(stream.read_u8().await.unwrap_err().kind(), ErrorKind::ConnectionReset);
+        assert_eq!(stream.write_u8(1).await.unwrap_err().kind(), ErrorKind::BrokenPipe);
+        Ok(())
+    }
+
+    let test = drill(|sim| {
+        sim.client("server", async {
+            is_reset(TcpListener::bind("0.0.0.0:1").await?.accept().await?.0).await
+        });
+        sim.client("client", async { is_reset(TcpStream::connect("server:1").await?).await });
+    });
+    assert_eq!(
+        test.scenario("net.latency = '2ms'\nstep = [{ at = '50ms', reset = 'server' }]").run().idle,
+        [] as [usize; 0]
+    );
 }
 
 #[test]
@@ -348,6 +402,7 @@ fn issuer(forgets_sync: bool, serves_early: bool) -> Drill {
     async fn store(number: u64, forgets_sync: bool) -> io::Result<()> {
         let mut file = fs::File::create("/number.new").await?;
         file.write_u64(number).await?;
+        file.flush().await?;
         file.sync_all().await?;
 
         fs::rename("/number.new", "/number").await?;

@@ -8,7 +8,7 @@ use std::time::Duration;
 use firedrill_turmoil::fs::shim::tokio::fs;
 use firedrill_turmoil::net::{TcpListener, TcpStream};
 use firedrill_turmoil::{Drill, barriers, drill, drill_with};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncReadExt, AsyncSeekExt, AsyncWriteExt};
 use tokio::sync::{Mutex, mpsc};
 use tokio::time::timeout;
 
@@ -20,6 +20,8 @@ enum Bug {
     UnlocksAfterCheck,
     IgnoresFailedSync,
     ServesUnsyncedRecovery,
+    TrustsPageCache,
+    ForgetsFlush,
 }
 
 #[derive(Debug)]
@@ -35,13 +37,23 @@ struct Ledger {
 
 impl Ledger {
     async fn open(bug: Bug) -> io::Result<Self> {
-        let journal = fs::OpenOptions::new().create(true).append(true).open("/journal").await?;
+        let mut journal = fs::OpenOptions::new().create(true).read(true).write(true).open("/journal").await?;
         fs::sync_dir("/").await?;
+
+        let mut bytes = Vec::new();
+        journal.read_to_end(&mut bytes).await?;
+
+        // After a failed sync, the last record may be only in the page cache, where no further sync finds it.
+        if bug != Bug::TrustsPageCache && bug != Bug::ServesUnsyncedRecovery {
+            journal.rewind().await?;
+            journal.write_all(&bytes).await?;
+            journal.flush().await?;
+        }
         if bug != Bug::ServesUnsyncedRecovery {
             journal.sync_all().await?;
         }
 
-        let ids: BTreeSet<u8> = fs::read("/journal").await?.into_iter().filter(|id| *id != 0).collect();
+        let ids: BTreeSet<u8> = bytes.into_iter().filter(|id| *id != 0).collect();
         Ok(Self { journal, total: u8::try_from(ids.len()).unwrap(), ids, is_broken: false })
     }
 
@@ -51,6 +63,10 @@ impl Ledger {
         }
 
         self.journal.write_u8(id).await?;
+        if bug != Bug::ForgetsFlush {
+            self.journal.flush().await?;
+        }
+
         let synced = self.journal.sync_all().await;
         if bug != Bug::IgnoresFailedSync {
             synced?;
@@ -137,12 +153,14 @@ fn campaigns_find_them_and_pass_the_correct_ledger() {
         (Bug::UnlocksAfterCheck, &["delay_task"][..]),
         (Bug::IgnoresFailedSync, &["fail_sync", "kill"]),
         (Bug::ServesUnsyncedRecovery, &["kill"]),
+        (Bug::TrustsPageCache, &["fail_sync", "kill"]),
+        (Bug::ForgetsFlush, &["disk", "kill"]),
     ];
 
     for (bug, faults) in cases {
         fails(&["each deposit is booked once"], || campaign(bug, faults));
     }
-    campaign(Bug::None, &["delay_task", "fail_sync", "kill"]);
+    campaign(Bug::None, &["delay_task", "disk", "fail_sync", "kill"]);
 }
 
 #[test]
@@ -162,7 +180,7 @@ fn a_task_that_is_overtaken_goes_on() {
 fn the_story_says_what_a_power_loss_took() {
     let step =
         "step = [{ when = { call = 'sync', file = 'journal', nth = 3 }, kill = 'there', for = '5ms' }]";
-    let story = ledger(Bug::None).without_power_loss().scenario(step).run().story;
+    let story = ledger(Bug::None).crashes_close_connections().scenario(step).run().story;
 
     let lost = "loses unsynced writes to /journal, which had 2 bytes and now has 1";
     assert!(story.iter().any(|entry| entry.text == lost), "{story:?}");

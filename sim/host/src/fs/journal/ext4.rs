@@ -14,9 +14,9 @@
 use std::collections::BTreeSet;
 use std::ops::Range;
 
+use firedrill_world::crash::Guarantees;
 use firedrill_world::{Duration, Instant};
 
-use super::sectors::Guarantees;
 use super::{Change, Journal, Moment, NameChange, Unsynced};
 use crate::fs::{FileSystem, Ino};
 
@@ -175,7 +175,7 @@ fn last_change_of_layout(file: &Unsynced, range: &Range<u64>) -> Option<Moment> 
             change.moment < first_append
         } else {
             let is_within = range.start <= change.written.start && change.written.end <= end;
-            change.is_resize() || is_within && (change.appends() || change.fills_block)
+            change.is_resize() || is_within && (change.appends() || change.undo.fills_block)
         };
         if counts {
             return Some(change.moment);

@@ -1,26 +1,20 @@
 //! The pages of a sync that has failed.
 //!
-//! Linux marks them as clean, so no later sync writes them. Programs still read the new data, until the page is evicted or the power
-//! goes. A write to such a page makes all of it dirty again.
+//! [They stay in the cache](firedrill_world::crash::fail_sync), and no later sync writes them. A write to such a page makes all of it dirty again.
 //!
 //! Invariant: a stale page has no unsynced write.
 //!
 //! Absent: the pages of a failed `msync` or synchronous write stay dirty.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 
-use super::sectors::{SECTOR, revert_all};
-use super::{Change, Lost, Moment, Sync};
+use firedrill_world::crash::{self, FailedSync};
+
+use super::undo::OpenData;
+use super::{Lost, Moment, Sync};
 use crate::abi::PAGE;
 use crate::fs::data::blocks;
 use crate::fs::{FileSystem, Ino};
-
-/// The offsets of the pages that these changes have written.
-fn pages_of(changes: &[Change]) -> BTreeSet<u64> {
-    let writes = changes.iter().filter(|change| !change.is_resize());
-    writes.flat_map(|change| blocks(change.written.clone()).step_by(PAGE as usize)).collect()
-}
 
 impl FileSystem {
     /// The disk could not do a sync. Returns how many sectors it lacks for that, and what was in them.
@@ -34,29 +28,21 @@ impl FileSystem {
 
         let Some(mut file) = self.journal.files.remove(&ino) else { return (0, None) };
         let changes = &*file.changes.make_contiguous();
-        let (failed, later) = changes.split_at(changes.partition_point(|change| change.moment < began));
-        let dirty_again = pages_of(later);
+        let failure = self.edit(ino, |data, base| {
+            Some(crash::fail_sync(&mut OpenData { data, base }, changes, &file.parts, began))
+        });
+        let FailedSync { stale, dirty_again, lost_sectors } =
+            failure.expect("only a regular file has changes");
+        self.journal.stale.extend(stale.into_iter().map(|(at, on_disk)| ((ino, at), on_disk)));
 
-        // Undoing the writes shows what the disk has. Then the cache gets its pages back.
-        let cache: Vec<_> =
-            pages_of(changes).into_iter().map(|at| (at, self.peek(ino, at, PAGE as usize))).collect();
-        let mut sectors = self.edit(ino, |data, base| revert_all(data, base, changes, &file.parts));
-        for (at, cached) in cache {
-            let on_disk = self.exchange(ino, at, &cached);
-            if on_disk != cached {
-                self.journal.stale.insert((ino, at), on_disk);
-            }
-        }
-
-        sectors.retain(|sector| !dirty_again.contains(&(sector * SECTOR / PAGE * PAGE)));
-        let lost =
-            Lost::of(ino, self.shown_path(ino), failed.iter().filter(|change| change.touches(&sectors)));
+        let failed = changes.iter().filter(|change| change.moment < began && change.touches(&lost_sectors));
+        let lost = Lost::of(ino, self.shown_path(ino), failed);
 
         file.keep_until(Moment::MAX, &mut self.journal.undo_bytes);
         for at in dirty_again {
             self.redirty(ino, at..at + PAGE);
         }
-        (sectors.len(), lost)
+        (lost_sectors.len(), lost)
     }
 
     pub(crate) fn has_stale_pages(&self, ino: Ino) -> bool {

@@ -3,13 +3,13 @@
 //! POSIX promises nothing of them. A file keeps any of its lengths, each sector any of its contents, and each directory the first
 //! changes of its names. ext4 keeps more. Both draw the same numbers, so a run differs only where ext4 rules a loss out.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::ops::Range;
+use std::collections::{BTreeMap, BTreeSet};
 
+use firedrill_world::crash::{self, Choices, Damage, Draws, Fate, File as _, Guarantees, roll_back};
 use firedrill_world::{Rng, Seed};
 use serde::Deserialize;
 
-use super::sectors::{Choices, Damage, Guarantees, roll_back};
+use super::undo::{OpenData, Undo};
 use super::{Change, Journal, Moment, NameChange, Unsynced};
 use crate::fs::{FileSystem, Ino, Pin};
 use crate::observe::recording::{Stamp, stamp};
@@ -22,22 +22,6 @@ pub(crate) enum Promises {
     Posix,
     /// What [ext4](super::ext4) does with its default options.
     Ext4,
-}
-
-/// What a power loss does with all that is not synced, where a drill does not leave that to its seed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub(crate) enum Fate {
-    /// No change survives, unless the file system promises it.
-    Lost,
-    /// Every change survives.
-    Kept,
-    /// Names survive, and every second sector of data does.
-    Torn,
-    /// Data that replaced other data survives. Changes of lengths and names do not.
-    Overwrites,
-    /// Each file and each directory draws its own, and the draws differ after each change of the disk.
-    Mixed,
 }
 
 /// The files and directories that lose nothing, in a replay that tests whether a loss caused a failure.
@@ -93,7 +77,7 @@ pub(crate) enum LostKind {
 impl Lost {
     fn by_truncation(ino: Ino, path: String, change: &Change) -> Self {
         let what = format!("truncates it from {} to {} bytes", change.length, change.written.start);
-        let (first, written) = (change.moment, (change.at, change.at));
+        let (first, written) = (change.moment, (change.undo.at, change.undo.at));
         Self { ino, path, what, first, kind: LostKind::Truncated, written, drawn: stamp() }
     }
 
@@ -137,74 +121,9 @@ impl Lost {
             what,
             first: first.moment,
             kind: LostKind::Writes,
-            written: (first.at, last.at),
+            written: (first.undo.at, last.undo.at),
             drawn: stamp(),
         })
-    }
-}
-
-/// How many of so many changes have reached a disk that lost power.
-fn reached(changes: usize, fate: Fate, rng: &mut Rng) -> usize {
-    match (fate, rng.between(0, 2)) {
-        (Fate::Lost | Fate::Overwrites, _) | (Fate::Mixed, 0) => 0,
-        (Fate::Mixed, 1) => rng.between(0, changes as u64) as usize,
-        (Fate::Kept | Fate::Torn | Fate::Mixed, _) => changes,
-    }
-}
-
-/// The choices for one file, by its fate and the seed. With [`Fate::Mixed`] every combination can come up.
-struct Draws {
-    fate: Fate,
-    rng: Rng,
-    lag_ppm: u32,
-    lead_ppm: u32,
-    /// Whether the previous sector of a torn write was lost.
-    was_lost: bool,
-}
-
-impl Draws {
-    const fn new(fate: Fate, rng: Rng) -> Self {
-        Self { fate, rng, lag_ppm: 0, lead_ppm: 0, was_lost: false }
-    }
-}
-
-impl Choices for Draws {
-    fn kept(&mut self, changes: &[Change]) -> usize {
-        let kept = reached(changes.len(), self.fate, &mut self.rng);
-
-        // A length without any of its data is what a commit of the journal usually leaves.
-        const LAG_PPM: [u32; 8] = [0, 0, 100_000, 100_000, 500_000, 500_000, 500_000, 1_000_000];
-        const LEAD_PPM: [u32; 4] = [0, 0, 0, 500_000];
-        if self.fate == Fate::Mixed {
-            self.lag_ppm = LAG_PPM[self.rng.between(0, 7) as usize];
-            self.lead_ppm = LEAD_PPM[self.rng.between(0, 3) as usize];
-        }
-
-        // A torn write loses its odd or its even sectors. If it has only one, it loses that.
-        let has_sectors = changes.last().is_some_and(|last| last.sectors().nth(1).is_some());
-        self.was_lost = self.fate == Fate::Torn && has_sectors && self.rng.chance_ppm(500_000);
-        kept
-    }
-
-    fn cut(&mut self, sectors: Range<u64>) -> Option<u64> {
-        let is_cut = self.fate == Fate::Torn || self.fate == Fate::Mixed && self.rng.chance_ppm(333_333);
-        is_cut.then(|| self.rng.between(sectors.start, sectors.end - 1))
-    }
-
-    fn lags(&mut self, _: &Change, _: u64) -> bool {
-        match self.fate {
-            Fate::Lost => true,
-            Fate::Kept | Fate::Overwrites => false,
-            Fate::Mixed => self.rng.chance_ppm(self.lag_ppm),
-            Fate::Torn => {
-                self.was_lost = !self.was_lost;
-                self.was_lost
-            }
-        }
-    }
-
-    fn leads(&mut self, _: &Change, _: u64) -> bool {
-        self.fate == Fate::Overwrites || self.lead_ppm > 0 && self.rng.chance_ppm(self.lead_ppm)
     }
 }
 
@@ -223,14 +142,14 @@ impl FileSystem {
         let mut rng = seed.fork("names").rng();
         self.lose_power_by(
             promises,
-            |_, changes| reached(changes, fate, &mut rng),
+            |_, changes| fate.reached(changes, &mut rng),
             // Not by its inode, which depends on how deep the working directory lies, and on what else is in it.
             |_, path| Draws::new(fate, seed.fork("file").fork(path).rng()),
         )
     }
 
     /// `names_kept` says how many of its changes a directory keeps, and `choices` decides for a file with its path.
-    pub(super) fn lose_power_by<C: Choices>(
+    pub(super) fn lose_power_by<C: Choices<Undo>>(
         &mut self,
         promises: Promises,
         mut names_kept: impl FnMut(Ino, usize) -> usize,
@@ -251,7 +170,15 @@ impl FileSystem {
                 .last()
                 .is_some_and(|ino| self.protection.covers(|| self.shown_directory(ino)))
         };
-        let mut lost = lost_names(&names, is_protected, &mut names_kept);
+        let protected: BTreeSet<Ino> =
+            names.iter().filter(|change| is_protected(change)).flat_map(NameChange::directories).collect();
+
+        // A protected directory draws too, so that the others lose what they would have lost.
+        let unsynced: Vec<_> = names.iter().map(NameChange::outline).collect();
+        let mut lost = crash::lost_names(&unsynced, |directory, changes| {
+            let kept = names_kept(directory, changes);
+            if protected.contains(&directory) { usize::MAX } else { kept }
+        });
         if promises == Promises::Ext4 {
             let first = lost.range(commits.at_least..).next().copied().unwrap_or(Moment::MAX);
             lost = names.iter().map(|change| change.moment).filter(|moment| *moment >= first).collect();
@@ -270,8 +197,15 @@ impl FileSystem {
                 Promises::Ext4 => commits.guarantees(&file, &lost),
             };
             let length = self.length(ino);
-            let damage = self
-                .edit(ino, |data, base| roll_back(data, base, file, guarantees, &mut choices(ino, &path)));
+            let damage = self.edit(ino, |data, base| {
+                roll_back(
+                    &mut OpenData { data, base },
+                    file.changes.into(),
+                    &file.parts,
+                    guarantees,
+                    &mut choices(ino, &path),
+                )
+            });
             damaged.extend(self.describe(ino, path, length, damage));
         }
 
@@ -327,12 +261,12 @@ impl FileSystem {
     /// Keeps every change of a file, except for a truncation that nothing has followed yet.
     fn keep_intact(&mut self, ino: Ino, mut file: Unsynced) {
         if let Some(truncation) = file.changes.back_mut().filter(|change| change.shortens()) {
-            self.edit(ino, |data, base| truncation.undo(data, base));
+            self.edit(ino, |data, base| OpenData { data, base }.undo(truncation));
         }
     }
 
     /// Says what became of a file that had `before` bytes, if anything did.
-    fn describe(&self, ino: Ino, path: String, before: u64, damage: Damage) -> Option<(String, Lost)> {
+    fn describe(&self, ino: Ino, path: String, before: u64, damage: Damage<Undo>) -> Option<(String, Lost)> {
         let Damage { kept, undone, cut, torn } = damage;
         let count = undone.len();
         let told = [
@@ -354,40 +288,4 @@ impl FileSystem {
         };
         Some((told, lost))
     }
-}
-
-/// The changes of names that do not reach the disk: in each directory the last ones, and what builds on those.
-fn lost_names(
-    names: &VecDeque<NameChange>,
-    is_protected: impl Fn(&NameChange) -> bool,
-    mut kept: impl FnMut(Ino, usize) -> usize,
-) -> BTreeSet<Moment> {
-    let mut left: BTreeMap<Ino, usize> = BTreeMap::new();
-    names
-        .iter()
-        .flat_map(NameChange::directories)
-        .for_each(|directory| *left.entry(directory).or_default() += 1);
-    left.iter_mut().for_each(|(directory, changes)| *changes = kept(*directory, *changes));
-
-    // After the draws, so that the other directories lose what they would have lost.
-    let protected = names.iter().filter(|change| is_protected(change)).flat_map(NameChange::directories);
-    left.extend(protected.map(|directory| (directory, usize::MAX)));
-
-    let mut lost = BTreeSet::new();
-    for change in names {
-        let is_lost = change.directories().any(|directory| left[&directory] == 0)
-            || change.moves_directory && !lost.is_empty();
-        if is_lost {
-            lost.insert(change.moment);
-        }
-        for (directory, left) in &mut left {
-            let is_concerned = change.directories().any(|own| own == *directory);
-            if is_lost && (is_concerned || change.moves_directory) {
-                *left = 0;
-            } else if is_concerned {
-                *left -= 1;
-            }
-        }
-    }
-    lost
 }

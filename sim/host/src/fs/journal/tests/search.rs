@@ -6,8 +6,10 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use firedrill_world::crash::{Choices, SECTOR};
+
 use super::sequence::{Model, Operation, State};
-use crate::fs::journal::sectors::{Choices, SECTOR};
+use crate::fs::journal::undo::Undo;
 use crate::fs::journal::{Change, Moment};
 use crate::fs::{Ino, Promises};
 
@@ -20,7 +22,7 @@ struct Plan {
     sectors: Vec<Moment>,
 }
 
-impl Choices for Plan {
+impl Choices<Undo> for Plan {
     fn kept(&mut self, _: &[Change]) -> usize {
         self.kept
     }

@@ -8,51 +8,52 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use super::{Change, Moment, Part, Unsynced};
-use crate::abi::PAGE;
-use crate::fs::Data;
-use crate::fs::base::Base;
-use crate::fs::data::blocks;
-
-/// What a disk writes as a whole.
-pub(super) const SECTOR: u64 = 512;
+use super::{Change, File, Moment, PAGE, Part, SECTOR, index};
 
 /// What had reached the disk, where the file system leaves that open.
-pub(super) trait Choices {
+pub trait Choices<U> {
     /// How many of the changes the length reflects. These count as kept, and the others as undone.
-    fn kept(&mut self, changes: &[Change]) -> usize;
-    /// The sector before which the last kept append ends, if it is cut short.
-    fn cut(&mut self, sectors: Range<u64>) -> Option<u64>;
+    fn kept(&mut self, changes: &[Change<U>]) -> usize;
+    /// The boundary at which the last kept append ends, if it is cut short.
+    fn cut(&mut self, boundaries: Range<u64>) -> Option<u64>;
     /// Whether a sector lacks a kept change.
-    fn lags(&mut self, change: &Change, sector: u64) -> bool;
+    fn lags(&mut self, change: &Change<U>, sector: u64) -> bool;
     /// Whether a sector has an undone change.
-    fn leads(&mut self, change: &Change, sector: u64) -> bool;
+    fn leads(&mut self, change: &Change<U>, sector: u64) -> bool;
 }
 
 /// What the file system rules out.
 #[derive(Clone, Copy)]
-pub(super) struct Guarantees {
+pub struct Guarantees {
     /// The changes before this moment are durable.
-    pub(super) data_until: Moment,
+    pub data_until: Moment,
     /// The length reflects the changes before this moment.
-    pub(super) length_until: Moment,
+    pub length_until: Moment,
     /// From this moment on, an append has its data on the disk before its length.
-    pub(super) ordered_from: Moment,
+    pub ordered_from: Moment,
 }
 
 impl Guarantees {
-    pub(super) const NONE: Self = Self { data_until: 0, length_until: 0, ordered_from: Moment::MAX };
+    /// POSIX rules out nothing.
+    pub const NONE: Self = Self { data_until: 0, length_until: 0, ordered_from: Moment::MAX };
 }
 
 /// What became of the changes of a file.
-#[derive(Default)]
-pub(super) struct Damage {
-    pub(super) kept: Vec<Change>,
-    pub(super) undone: Vec<Change>,
+pub struct Damage<U> {
+    /// The changes that the length reflects.
+    pub kept: Vec<Change<U>>,
+    /// The later ones.
+    pub undone: Vec<Change<U>>,
     /// The length at which the last kept append was cut short.
-    pub(super) cut: Option<u64>,
+    pub cut: Option<u64>,
     /// The sectors that are older or newer than the length.
-    pub(super) torn: BTreeSet<u64>,
+    pub torn: BTreeSet<u64>,
+}
+
+impl<U> Default for Damage<U> {
+    fn default() -> Self {
+        Self { kept: Vec::new(), undone: Vec::new(), cut: None, torn: BTreeSet::new() }
+    }
 }
 
 /// A sector that has reached the disk with an undone change.
@@ -65,68 +66,60 @@ fn sectors_of(bytes: Range<u64>) -> Range<u64> {
     if bytes.is_empty() { 0..0 } else { bytes.start / SECTOR..bytes.end.div_ceil(SECTOR) }
 }
 
-impl Change {
+impl<U> Change<U> {
     pub(super) fn sectors(&self) -> Range<u64> {
         sectors_of(self.written.clone())
     }
 
-    pub(super) fn touches(&self, sectors: &BTreeSet<u64>) -> bool {
+    /// Whether it has written to one of these sectors.
+    pub fn touches(&self, sectors: &BTreeSet<u64>) -> bool {
         sectors.range(self.sectors()).next().is_some()
-    }
-
-    pub(super) fn undo(&mut self, data: &mut Data, base: &mut Base) {
-        data.set_length(self.length);
-        data.allocated.insert(blocks(0..self.real_length));
-        self.pages.keys().for_each(|offset| data.allocated.insert(*offset..offset + PAGE));
-        data.real_length = self.real_length;
-        data.pages.append(&mut self.pages);
-        data.write(self.written.start, &self.bytes, base);
     }
 }
 
 /// Takes a file back to one of the states that the disk may have.
-pub(super) fn roll_back(
-    data: &mut Data,
-    base: &mut Base,
-    Unsynced { changes, parts, .. }: Unsynced,
+pub fn roll_back<F: File>(
+    file: &mut F,
+    changes: Vec<Change<F::Undo>>,
+    parts: &[Part],
     guarantees: Guarantees,
-    choices: &mut impl Choices,
-) -> Damage {
-    let mut kept = Vec::from(changes);
+    choices: &mut impl Choices<F::Undo>,
+) -> Damage<F::Undo> {
+    let mut kept = changes;
     let durable = kept.partition_point(|change| change.moment < guarantees.data_until);
     let fewest = kept.partition_point(|change| change.moment < guarantees.length_until).max(durable);
     let mut undone = kept.split_off(choices.kept(&kept).max(fewest));
 
     let append = kept[fewest..].last().filter(|last| last.appends());
-    let boundaries =
-        append.map(|last| last.length / SECTOR + 1..last.sectors().end).filter(|all| !all.is_empty());
-    let cut = boundaries.and_then(|all| choices.cut(all)).map(|sector| sector * SECTOR);
+    let unit = file.append_unit();
+    let boundaries = append.map(|last| last.boundaries(unit)).filter(|all| !all.is_empty());
+    let cut = boundaries.and_then(|all| choices.cut(all)).map(|boundary| boundary * unit);
     let first_lost = cut.and(append).or(undone.first()).map_or(Moment::MAX, |change| change.moment);
     kept.drain(..durable);
 
-    let leading = undo_all(data, base, &mut undone, choices);
+    let leading = undo_all(file, &mut undone, choices);
     if let Some(length) = cut {
-        data.set_length(length);
+        file.set_length(length);
     }
     for part in parts.iter().filter(|part| part.began > first_lost) {
-        data.write(part.at, &part.bytes, base);
+        file.write(part.at, &part.bytes);
     }
 
-    let length = data.length;
-    let mut torn = revert(data, base, &kept, &parts, |change, sector| {
+    let length = file.length();
+    let mut torn = revert(file, &kept, parts, |change, sector| {
         let has_grown = change.length < change.written.end.min(length).min((sector + 1) * SECTOR);
         choices.lags(change, sector) && !(has_grown && change.moment >= guarantees.ordered_from)
     });
 
-    let synced = last_syncs(&parts);
+    let synced = last_syncs(parts);
     for (sector, Leading { moment, mut bytes }) in leading {
-        let present = data.read(sector * SECTOR, SECTOR as usize, base);
+        let present = file.read(sector * SECTOR, index(SECTOR));
         bytes.resize(present.len(), 0);
         if synced.get(&sector).is_some_and(|began| *began > moment) {
             restore_parts(&mut bytes, sector * SECTOR, parts.iter().filter(|part| part.began > moment));
         }
         if bytes != present {
-            data.write(sector * SECTOR, &bytes, base);
+            file.write(sector * SECTOR, &bytes);
             torn.insert(sector);
         }
     }
@@ -137,17 +130,16 @@ pub(super) fn roll_back(
 fn restore_parts<'a>(bytes: &mut [u8], at: u64, parts: impl Iterator<Item = &'a Part>) {
     for part in parts {
         for offset in at.max(part.at)..part.end().min(at + bytes.len() as u64) {
-            bytes[(offset - at) as usize] = part.bytes[(offset - part.at) as usize];
+            bytes[index(offset - at)] = part.bytes[index(offset - part.at)];
         }
     }
 }
 
 /// Undoes the last changes of a file. Returns the sectors that have reached the disk with one of them.
-fn undo_all(
-    data: &mut Data,
-    base: &mut Base,
-    changes: &mut [Change],
-    choices: &mut impl Choices,
+fn undo_all<F: File>(
+    file: &mut F,
+    changes: &mut [Change<F::Undo>],
+    choices: &mut impl Choices<F::Undo>,
 ) -> BTreeMap<u64, Leading> {
     let mut leading = BTreeMap::new();
 
@@ -163,10 +155,10 @@ fn undo_all(
         for sector in sectors.filter(|sector| choices.leads(change, *sector)) {
             leading.entry(sector).or_insert_with(|| Leading {
                 moment: change.moment,
-                bytes: data.read(sector * SECTOR, SECTOR as usize, base),
+                bytes: file.read(sector * SECTOR, index(SECTOR)),
             });
         }
-        change.undo(data, base);
+        file.undo(change);
     }
     leading
 }
@@ -183,28 +175,17 @@ fn last_syncs(parts: &[Part]) -> BTreeMap<u64, Moment> {
     synced
 }
 
-/// Takes every sector back to its last sync, and keeps the length. Returns those that differ.
-pub(super) fn revert_all(
-    data: &mut Data,
-    base: &mut Base,
-    changes: &[Change],
-    parts: &[Part],
-) -> BTreeSet<u64> {
-    revert(data, base, changes, parts, |_, _| true)
-}
-
 /// Takes each sector back through `changes` for as long as it `lags`. Where the file has grown, that leaves zeros. Returns the
 /// sectors that differ.
-fn revert(
-    data: &mut Data,
-    base: &mut Base,
-    changes: &[Change],
+pub(super) fn revert<F: File>(
+    file: &mut F,
+    changes: &[Change<F::Undo>],
     parts: &[Part],
-    mut lags: impl FnMut(&Change, u64) -> bool,
+    mut lags: impl FnMut(&Change<F::Undo>, u64) -> bool,
 ) -> BTreeSet<u64> {
     let mut written_until = last_syncs(parts);
     let mut reverted = BTreeSet::new();
-    let mut end = data.length;
+    let mut end = file.length();
 
     for change in changes.iter().rev() {
         // What a truncation has cut off does not come back by sectors.
@@ -221,11 +202,10 @@ fn revert(
 
             let from = change.written.start.max(sector * SECTOR);
             let to = change.written.end.min(end).min((sector + 1) * SECTOR);
-            let old_byte =
-                |at: u64| change.bytes.get((at - change.written.start) as usize).copied().unwrap_or(0);
+            let old_byte = |at: u64| change.bytes.get(index(at - change.written.start)).copied().unwrap_or(0);
             let old: Vec<u8> = (from..to).map(old_byte).collect();
-            if !old.is_empty() && data.read(from, old.len(), base) != old {
-                data.write(from, &old, base);
+            if !old.is_empty() && file.read(from, old.len()) != old {
+                file.write(from, &old);
                 reverted.insert(sector);
             }
         }
