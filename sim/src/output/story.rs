@@ -20,7 +20,7 @@ use crate::model::clients::{self, Answer, Call, Operation};
 use crate::model::ordering::OrderByKey;
 use crate::model::outcome::{Entry, EntryKind};
 use crate::model::record::{Beliefs, Event, EventKind, Record, entries};
-use crate::model::scenario::{Action, Belief, DrillSpec, Host, Start, Target, VERBS, describe};
+use crate::model::scenario::{Action, Belief, DrillSpec, Host, Start, Target, VERBS, VerbId, describe};
 use crate::model::text::say::{counted, seconds};
 use crate::running::drill::Driver;
 use crate::running::inspect::Process;
@@ -348,8 +348,8 @@ fn tell_beliefs(beliefs: &[Held<'_>], at_us: u64, text: &mut String) {
 /// The drill with a step that does nothing at its moment, if the next one waits from then on.
 fn in_vain(scenario: &DrillSpec, ix: usize) -> Option<DrillSpec> {
     scenario.steps.get(ix + 1).filter(|next| !matches!(next.start, Start::At(_)))?;
-    let nobody_is_paused = !scenario.steps.iter().any(|step| step.action.is("pause"));
-    let resume = VERBS.iter().find(|verb| verb.name == "resume").filter(|_| nobody_is_paused)?;
+    let nobody_is_paused = !scenario.steps.iter().any(|step| step.action.does(VerbId::Pause));
+    let resume = VERBS.iter().find(|verb| verb.id() == VerbId::Resume).filter(|_| nobody_is_paused)?;
     let mut idle = scenario.clone();
     idle.steps[ix].action = Action::new(resume).with("target", Target::Hosts(vec![HostIx(0)]));
     idle.steps[ix].lasts = None;

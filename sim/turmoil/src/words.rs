@@ -9,7 +9,7 @@ use firedrill::record::intern;
 use firedrill::scenario::stack::ASSERTION;
 use firedrill::scenario::{
     BOOTS, CHECKED, Dialect, DrillSpec, EXITS, EventRow, InvariantRow, NO_PANIC, Operation, Start, Step,
-    SymbolRow, Trigger, VERBS, Verb, Vocabulary, WHO,
+    SymbolRow, Trigger, VERBS, Verb, VerbId, Vocabulary, WHO,
 };
 
 use crate::hosts::Host;
@@ -46,34 +46,35 @@ pub(crate) const UNTIL_OVERTAKEN: Key = key(
     Kind::BOOL,
     "The task goes on as soon as another task of its host passes a barrier, even before `for` is over.",
 );
-/// The verbs that need the clocks of [`isolate!`](crate::isolate).
-const CLOCK_VERBS: [&str; 2] = ["clock_step", "clock_rate"];
 
 /// The verbs that turmoil can express, and what they do there if that needs saying.
-const EXPRESSED: [(&str, Option<&str>); 12] = [
+const EXPRESSED: [(VerbId, Option<&str>); 12] = [
     (
-        "kill",
+        VerbId::Kill,
         Some(
             "Crashes a host: its tasks are dropped, which closes its connections. It stays down until `for` is over or a step restarts it.",
         ),
     ),
-    ("restart", Some("Bounces a host: its closure is called again. One that is still up is crashed first.")),
-    ("partition", None),
-    ("isolate", None),
-    ("cut", None),
-    ("hold", None),
-    ("release", None),
     (
-        "link",
+        VerbId::Restart,
+        Some("Bounces a host: its closure is called again. One that is still up is crashed first."),
+    ),
+    (VerbId::Partition, None),
+    (VerbId::Isolate, None),
+    (VerbId::Cut, None),
+    (VerbId::Hold, None),
+    (VerbId::Release, None),
+    (
+        VerbId::Link,
         Some(
             "Changes the latency of a link in both directions, or its loss or reordering. A TCP segment that is lost comes 200 ms later.",
         ),
     ),
-    ("heal", None),
-    ("clock_step", None),
-    ("clock_rate", Some("Runs the wall clock fast or slow. Timers and `Instant` keep true time.")),
+    (VerbId::Heal, None),
+    (VerbId::ClockStep, None),
+    (VerbId::ClockRate, Some("Runs the wall clock fast or slow. Timers and `Instant` keep true time.")),
     (
-        "disk",
+        VerbId::Disk,
         Some(
             "Makes the disk of `firedrill_turmoil::fs` full (files cannot grow), stalled (syncs hang), slow, or unsynced (syncs do nothing).",
         ),
@@ -140,12 +141,12 @@ const UNSEEN_CALLS: [(Operation, &str); 3] = [
 
 static NARROWED: LazyLock<Vec<Verb>> = LazyLock::new(|| {
     let narrow = |verb: &Verb| {
-        let (_, doc) = EXPRESSED.iter().find(|(name, _)| *name == verb.name)?;
+        let (_, doc) = EXPRESSED.iter().find(|(id, _)| *id == verb.id())?;
         let keys: Vec<Key> =
             verb.keys.iter().filter(|key| !UNEXPRESSED.contains(&key.name)).copied().collect();
         let one_of: Vec<&str> =
             verb.one_of.iter().copied().filter(|key| !UNEXPRESSED.contains(key)).collect();
-        let example = if verb.name == "restart" { "restart = \"a\"" } else { verb.example };
+        let example = if verb.id() == VerbId::Restart { "restart = \"a\"" } else { verb.example };
         Some(Verb {
             keys: keys.leak(),
             one_of: one_of.leak(),
@@ -158,16 +159,16 @@ static NARROWED: LazyLock<Vec<Verb>> = LazyLock::new(|| {
 });
 
 static KILL_OR_POWER_LOSS: LazyLock<Verb> = LazyLock::new(|| {
-    let kill = NARROWED.iter().find(|verb| verb.name == "kill").expect("turmoil expresses it");
+    let kill = NARROWED.iter().find(|verb| verb.id() == VerbId::Kill).expect("turmoil expresses it");
     Verb { keys: &[WHO, POWER_LOSS], words: "kill {target}[ by a power loss{power_loss}]", ..*kill }
 });
 
 fn with_power_loss(verb: &'static Verb) -> &'static Verb {
-    if verb.name == "kill" { &KILL_OR_POWER_LOSS } else { verb }
+    if verb.id() == VerbId::Kill { &KILL_OR_POWER_LOSS } else { verb }
 }
 
 fn lacks_clocks(verb: &Verb) -> bool {
-    CLOCK_VERBS.contains(&verb.name) && Mode::current() != Mode::Isolated
+    NARROWED.contains(verb) && verb.id().changes_clock() && Mode::current() != Mode::Isolated
 }
 
 /// The words that random drills draw from.
@@ -245,14 +246,18 @@ pub(crate) fn refuse(scenario: &DrillSpec, hosts: &[Host], problems: &mut Proble
         ("config_for", !scenario.config_for.is_empty()),
     ];
     asked.into_iter().filter(|(_, is_asked)| *is_asked).for_each(|(word, _)| unexpressed(word, None));
-    for step in scenario.steps.iter().filter(|step| step.action.is("kill") || step.action.is("restart")) {
+    for step in scenario
+        .steps
+        .iter()
+        .filter(|step| step.action.does(VerbId::Kill) || step.action.does(VerbId::Restart))
+    {
         let names = step.action.args.hosts("target").iter().map(|host| scenario.name_of(*host));
         for name in names.filter(|name| hosts.iter().any(|host| host.is_client && host.name == *name)) {
             let what = format!("`{name}` is a client, and turmoil cannot {} one", step.action.verb.name);
             problems.add(step.span, what, "here").help("name a host, or add this one with `sim.host`");
         }
     }
-    for step in scenario.steps.iter().filter(|step| step.action.is("delay_task")) {
+    for step in scenario.steps.iter().filter(|step| step.action.does(VerbId::DelayTask)) {
         if waits_for(step) != Some(Operation::Barrier)
             || !matches!(step.start, Start::AfterEvent(_, Duration::ZERO))
         {
@@ -280,5 +285,18 @@ pub(crate) fn refuse(scenario: &DrillSpec, hosts: &[Host], problems: &mut Proble
         problems
             .push(Problem::without_place(format!("`{name}` cannot be turned off: it ends the run")))
             .help(help);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use firedrill::scenario::VerbId;
+
+    #[test]
+    fn each_verb_has_a_row_that_agrees_on_whether_it_lasts() {
+        for verb in super::OWN_VERBS {
+            assert_ne!(verb.id(), VerbId::Own, "{verb:?}");
+            assert_eq!(verb.id().lasts(), verb.lasts(), "{verb:?}");
+        }
     }
 }

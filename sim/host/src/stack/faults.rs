@@ -2,7 +2,7 @@
 
 use firedrill::file::{Key, Kind, key, need};
 use firedrill::orchestrator::Task;
-use firedrill::scenario::{Action, Need, Objection, Verb, WHO};
+use firedrill::scenario::{Action, Need, Objection, Verb, VerbId, WHO};
 
 use super::commands::{Command, TIMEOUT};
 use crate::kernel::{Ailment, Blow, Victim};
@@ -225,38 +225,51 @@ impl Order {
     pub(super) fn of(Action { verb, args }: &Action) -> Self {
         let port = args.count("port").map(|port| port as u16);
         let file = || args.text("file").unwrap_or_default().to_owned();
-        match verb.name {
-            "crash" => Self::Strike(Blow::Crash(match args.text("process") {
+        match verb.id() {
+            VerbId::Crash => Self::Strike(Blow::Crash(match args.text("process") {
                 Some(name) => Victim::Named(name.to_owned()),
                 None if args.truth("worker") => Victim::Worker,
                 None => Victim::All,
             })),
-            "corrupt_file" => Self::Strike(Blow::CorruptFile(file())),
-            "truncate_file" => Self::Strike(Blow::TruncateFile(file(), args.count("bytes"))),
-            "reset" => Self::Strike(Blow::Reset { port, tells_peer: true }),
-            "half_open" => Self::Strike(Blow::Reset { port, tells_peer: false }),
-            "reset_mid_message" => Self::Begin(Ailment::ResetsMidMessage { port }),
-            "starve" => Self::Begin(Ailment::Starves),
-            "fail_sync" => Self::Begin(Ailment::FailsSyncs),
-            "disk_error" => {
+            VerbId::CorruptFile => Self::Strike(Blow::CorruptFile(file())),
+            VerbId::TruncateFile => Self::Strike(Blow::TruncateFile(file(), args.count("bytes"))),
+            VerbId::Reset => Self::Strike(Blow::Reset { port, tells_peer: true }),
+            VerbId::HalfOpen => Self::Strike(Blow::Reset { port, tells_peer: false }),
+            VerbId::ResetMidMessage => Self::Begin(Ailment::ResetsMidMessage { port }),
+            VerbId::Starve => Self::Begin(Ailment::Starves),
+            VerbId::FailSync => Self::Begin(Ailment::FailsSyncs),
+            VerbId::DiskError => {
                 let only = args.text("only");
                 Self::Begin(Ailment::Errors { reads: only != Some("write"), writes: only != Some("read") })
             }
-            "delay_connection" => {
+            VerbId::DelayConnection => {
                 Self::Begin(Ailment::Delays { port, by: args.duration("by").unwrap_or_default() })
             }
-            "read_only" => Self::ReadOnly,
-            "hang" => Self::Hang,
-            "short_reads" => Self::Begin(Ailment::Pieces),
-            "dns_failure" => Self::Begin(Ailment::NoNames),
-            "run" => {
+            VerbId::ReadOnly => Self::ReadOnly,
+            VerbId::Hang => Self::Hang,
+            VerbId::ShortReads => Self::Begin(Ailment::Pieces),
+            VerbId::DnsFailure => Self::Begin(Ailment::NoNames),
+            VerbId::Run => {
                 let (task, timeout) =
                     (Task::Step { may_fail: args.truth("may_fail") }, args.duration("timeout"));
                 let text = args.text("command").unwrap_or_default();
                 let command = Command::new(task, text, timeout.unwrap_or(TIMEOUT));
                 Self::Run(Command { is_procedure: args.text("procedure").is_some(), ..command })
             }
-            other => unreachable!("{other} is not in the table"),
+            _ => unreachable!("{} is not in the table", verb.name),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use firedrill::scenario::VerbId;
+
+    #[test]
+    fn each_verb_has_a_row_that_agrees_on_whether_it_lasts() {
+        for verb in super::VERBS.iter().chain(firedrill::scenario::VERBS) {
+            assert_ne!(verb.id(), VerbId::Own, "{verb:?}");
+            assert_eq!(verb.id().lasts(), verb.lasts(), "{verb:?}");
         }
     }
 }

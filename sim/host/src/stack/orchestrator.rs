@@ -18,7 +18,7 @@ use firedrill::orchestrator::{
 };
 use firedrill::record::BrokenRule;
 use firedrill::scenario::stack::{ASSERTION, COMMAND, Role, SETUP, Section, Stack};
-use firedrill::scenario::{DrillSpec, Expect, Fact, InvariantRow};
+use firedrill::scenario::{DrillSpec, Expect, Fact, InvariantRow, VerbId};
 use firedrill::verdict::{Cause, Process, Status};
 use firedrill::{Op, Reply};
 use firedrill_world::{Duration, HostIx, HostState, Instant, RequestId};
@@ -106,7 +106,7 @@ fn check_patience(scenario: &DrillSpec) -> Duration {
 }
 
 fn runs_commands(scenario: &DrillSpec) -> bool {
-    scenario.steps.iter().any(|step| step.action.is("run"))
+    scenario.steps.iter().any(|step| step.action.does(VerbId::Run))
 }
 
 fn instruct(sim: &mut Sim, host: HostIx, instruction: Instruction) -> bool {

@@ -8,6 +8,7 @@ use std::task::Poll;
 
 use firedrill::orchestrator::{Ending, InjectedFault};
 use firedrill::record::{FailedRequest, Learned};
+use firedrill::scenario::VerbId;
 use firedrill::scenario::stack::BuiltInCheck;
 use firedrill_world::{Duration, Instant};
 
@@ -251,14 +252,11 @@ impl Io {
     /// Whether a power loss came within `window` after work that was begun and acknowledged at these times.
     pub(super) fn precedes_power_loss(&self, sent: Instant, acknowledged: Instant, window: Duration) -> bool {
         let is_soon_after = |fault: &InjectedFault| (sent..=acknowledged.after(window)).contains(&fault.at);
-        self.mailbox()
-            .faults
-            .iter()
-            .any(|fault| ["kill", "failover"].contains(&fault.verb) && is_soon_after(fault))
+        self.mailbox().faults.iter().any(|fault| VerbId::of(fault.verb).cuts_power() && is_soon_after(fault))
     }
 
     pub(super) fn has_changed_clocks(&self) -> bool {
-        self.mailbox().faults.iter().any(|fault| fault.verb.starts_with("clock_"))
+        self.mailbox().faults.iter().any(|fault| VerbId::of(fault.verb).changes_clock())
     }
 
     pub(super) async fn sleep(&self, time: Duration) {

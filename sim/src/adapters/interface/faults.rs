@@ -5,8 +5,8 @@ use std::io::Write;
 use super::Request;
 use crate::analysis::backend::Halt;
 use crate::model::file::{list, nearest};
-use crate::model::scenario::FuzzOptions;
 use crate::model::scenario::stack::{FaultVerb, Faults};
+use crate::model::scenario::{FuzzOptions, VerbId};
 
 /// What the random drills of one campaign can do.
 #[derive(Debug)]
@@ -74,7 +74,8 @@ impl Repertoire {
         let is_known =
             Faults::known().chain(self.own_faults.iter().map(|fault| fault.name)).any(|known| known == name);
 
-        let ends_an_outage = name == "restart" && drawn.iter().any(|fault| fault.name == "kill");
+        let ends_an_outage = VerbId::of(name) == VerbId::Restart
+            && drawn.iter().any(|fault| VerbId::of(fault.name) == VerbId::Kill);
         let is_possible = ends_an_outage || self.faults.iter().any(|fault| fault.is_called(name));
         if is_possible || is_known && excepted.is_some() {
             return None;

@@ -18,10 +18,9 @@ use crate::analysis::steer::{self, Drills, Outline, Reached, reached};
 use crate::model::ordering::{Gather, OrderByKey};
 use crate::model::outcome::Failure;
 use crate::model::record::{Expectation, Record, ServiceWork};
-use crate::model::scenario::stack::Faults;
 use crate::model::scenario::{
     Breakpoint, CHECKED, Demands, Dialect, DrillSpec, Fact, FaultSet, FuzzOptions, MEETS_WORK, MustJudge,
-    Pattern, Purpose, SEEDS_A_BOOT, ServiceCall, Start, Trigger, describe, earliest_with_breakpoints,
+    Pattern, Purpose, SEEDS_A_BOOT, ServiceCall, Start, Trigger, VerbId, describe, earliest_with_breakpoints,
     shared_boot, with_backend, without_steps,
 };
 use crate::model::verdict::{Cause, Process};
@@ -184,7 +183,7 @@ impl<S: Driver> RandomDrills<S> {
         let names = |names: BTreeSet<&'static str>| names.into_iter().map(Into::into).collect();
         let acted: Vec<_> = record.firings.iter().filter(|firing| firing.acted).copied().collect();
         // A step that only ends a fault, such as `heal`, may meet a message that the fault itself never met.
-        let has_struck = acted.iter().any(|firing| Faults::is_fault(verb(firing)));
+        let has_struck = acted.iter().any(|firing| VerbId::of(verb(firing)).is_fault());
         let is_procedure =
             |firing: &crate::model::record::Firing| drill.steps[firing.step.0].action.procedure().is_some();
         let has_performed = acted.iter().any(is_procedure);
@@ -208,7 +207,7 @@ impl<S: Driver> RandomDrills<S> {
             let has_struck = if purpose.is_procedure {
                 has_performed
             } else {
-                acted.iter().any(|firing| verb(firing) == purpose.verb)
+                acted.iter().any(|firing| verb(firing) == purpose.verb.name())
             };
             // A failure can come before the procedure that caused it has ended.
             let may_be_cause = has_struck || record.firings.iter().any(is_procedure);
@@ -311,13 +310,13 @@ fn has_ended_early(drill: &DrillSpec, purpose: &Purpose, record: &Record) -> boo
     let is_finished_kill = |firing: &crate::model::record::Firing| {
         let step = &drill.steps[firing.step.0];
         let is_over = step.lasts.is_some_and(|lasts| firing.at.after(lasts) < record.end);
-        step.action.is("kill") && firing.acted && is_over
+        step.action.does(VerbId::Kill) && firing.acted && is_over
     };
     let has_restarted =
         record.firings.iter().any(is_finished_kill) || record.basis.has_excused(Cause::DiskError);
-    let has_kill = drill.steps.iter().any(|step| step.action.is("kill"));
+    let has_kill = drill.steps.iter().any(|step| step.action.does(VerbId::Kill));
 
-    let holds_task = purpose.verb == "delay_task" && record.basis.has_warned(purpose.verb);
+    let holds_task = purpose.verb == VerbId::DelayTask && record.basis.has_warned(purpose.verb.name());
 
     has_kill && !has_restarted || holds_task
 }
@@ -461,7 +460,7 @@ impl<S: Driver> Draws for RandomDrills<S> {
         let has_faults = fewer
             .steps
             .iter()
-            .any(|step| Faults::is_fault(step.action.verb.name) && !step.action.is("restart"));
+            .any(|step| step.action.verb.id().is_fault() && !step.action.does(VerbId::Restart));
         if let Some(like) = self
             .like
             .as_ref()
@@ -476,7 +475,7 @@ impl<S: Driver> Draws for RandomDrills<S> {
     fn optional_faults(&self, drill: &DrillSpec) -> Option<FaultSet> {
         let purpose = drill.purpose.as_ref().filter(|purpose| purpose.is_optional)?;
         let all = self.open(drill.clone()).0.faults();
-        Some(FaultSet(all.0.into_iter().filter(|class| class.verb == purpose.verb).collect()))
+        Some(FaultSet(all.0.into_iter().filter(|class| class.verb == purpose.verb.name()).collect()))
     }
 
     fn storage_faults(&self, drill: &DrillSpec, culprit: Option<HostIx>) -> Vec<StorageFaults> {

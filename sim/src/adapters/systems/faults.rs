@@ -3,8 +3,10 @@
 use firedrill_world::HostIx;
 
 use crate::analysis::campaign::StorageFaults;
-use crate::model::scenario::stack::{ANY_OF, FaultVerb, Faults, Section};
-use crate::model::scenario::{Classifier, DrillSpec, FaultSet, Start, Step, Target, Trigger};
+use crate::model::scenario::stack::{ANY_OF, Section};
+use crate::model::scenario::{
+    Classifier, DrillSpec, FaultKind, FaultSet, Start, Step, Target, Trigger, VerbId,
+};
 use crate::running::drill::Driver;
 
 pub(super) fn classifier<S: Driver>(drill: &DrillSpec) -> Classifier<'_, Trigger> {
@@ -19,7 +21,7 @@ pub(super) fn classifier<S: Driver>(drill: &DrillSpec) -> Classifier<'_, Trigger
     };
 
     Classifier {
-        is_fault: Faults::is_fault,
+        is_fault: |verb| VerbId::of(verb).is_fault(),
         kinds: (0..drill.hosts.len()).map(HostIx).map(kind).collect(),
         supervised: S::supervised(drill),
         resolve: Box::new(|step, target| possible_hosts(drill, step, target)),
@@ -40,11 +42,13 @@ pub(super) fn storage_faults<S: Driver>(drill: &DrillSpec, culprit: Option<HostI
     for service in services.iter().filter(|service| service.depends_on.is_empty() && !service.is_dependency) {
         // A power loss also breaks connections. It is a matter of storage only if the service itself fails.
         let is_subject = |host: &HostIx| culprit == Some(*host);
-        let kinds = ["disk"].into_iter().chain(service.hosts.iter().any(is_subject).then_some("power"));
+        let kinds = [FaultKind::Disk]
+            .into_iter()
+            .chain(service.hosts.iter().any(is_subject).then_some(FaultKind::Power));
 
         let mut faults = FaultSet::default();
         for kind in kinds {
-            let is_of_kind = |verb| FaultVerb::common(verb).is_some_and(|fault| fault.is_called(kind));
+            let is_of_kind = |verb| VerbId::of(verb).is_of_kind(kind);
             let before = faults.0.len();
             faults.0.extend(
                 drawn
@@ -77,6 +81,6 @@ fn possible_hosts(drill: &DrillSpec, step: &Step<Trigger>, target: &Target) -> V
     } else if let Some(service) = symbol.strip_prefix(ANY_OF).and_then(|name| stack.service(name)) {
         service.hosts.clone()
     } else {
-        (0..drill.hosts.len()).map(HostIx).filter(|host| stack.admits(step.action.verb.name, *host)).collect()
+        (0..drill.hosts.len()).map(HostIx).filter(|host| stack.admits(step.action.verb.id(), *host)).collect()
     }
 }

@@ -12,7 +12,7 @@ use super::report::Report;
 use super::tested::Tested;
 use crate::analysis::shrink::Symptoms;
 use crate::model::ordering::OrderByKey;
-use crate::model::scenario::FaultSet;
+use crate::model::scenario::{FaultSet, VerbId};
 use crate::running::stop::Stop;
 
 /// The failed seeds of an identity whose drills are drawn again to compare their faults.
@@ -83,7 +83,7 @@ impl Causes<'_> {
 
         // A power loss includes most other faults, so it goes first: if a milder one is enough, that is the cause.
         let mut classes = Vec::from_iter(self.faults(seed, &left_out).0);
-        classes.order_by_key(|class| class.verb != "kill");
+        classes.order_by_key(|class| class.verb != VerbId::Kill.name());
 
         let with_class = |faults: &FaultSet, index: usize| {
             let mut more = faults.clone();

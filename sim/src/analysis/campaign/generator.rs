@@ -11,7 +11,7 @@ use super::storage::StorageFaults;
 use super::tested::{Fate, Tested};
 use crate::analysis::backend::{Drill, Halt};
 use crate::analysis::steer::{self, Corpus, Drills, Summary};
-use crate::model::scenario::{FaultSet, FuzzOptions};
+use crate::model::scenario::{FaultSet, FuzzOptions, VerbId};
 use crate::running::stop::Stop;
 
 /// See [`Draws::tester`].
@@ -324,7 +324,8 @@ fn with_needed_cell<D: Draws>(draws: &D, drill: &D::Drill, mut tested: Tested, s
         again.is_some_and(|again| again.failure == tested.failure && identity(&again) == identity(&tested))
     };
     let all = draws.open(drill.clone()).0.faults();
-    let all_but_power_loss = FaultSet(all.0.iter().filter(|class| class.verb != "kill").cloned().collect());
+    let all_but_power_loss =
+        FaultSet(all.0.iter().filter(|class| class.verb != VerbId::Kill.name()).cloned().collect());
     let own = if attempt.is_procedure { all.procedures() } else { all.clone() };
 
     if fails_without(&own) {

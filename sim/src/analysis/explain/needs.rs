@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::analysis::shrink::Wanted;
 use crate::analysis::why::Needs;
 use crate::model::record::{EventKind, Firing, Record};
-use crate::model::scenario::{DrillSpec, without_steps};
+use crate::model::scenario::{DrillSpec, VerbId, without_steps};
 use crate::running::drill::Driver;
 use crate::running::pool::{Lookahead, Pool, RunRequest};
 use crate::running::stop::Stop;
@@ -86,8 +86,8 @@ fn brings_back(scenario: &DrillSpec, record: &Record, step: usize) -> BTreeSet<u
                 named.peek().is_none() || named.any(|host| Some(scenario.name_of(host)) == node.as_deref());
             at.as_micros() <= down_us
                 && may_hit
-                && crate::running::fuzz::GOES_DOWN.contains(&action.verb.name)
-                && !action.is("restart")
+                && action.verb.id().takes_down()
+                && !action.does(VerbId::Restart)
         };
         record.firings[..place].iter().rfind(takes_down).map(|firing| firing.step.0)
     };

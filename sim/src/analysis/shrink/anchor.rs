@@ -18,7 +18,7 @@ use crate::model::ordering::OrderByKey;
 use crate::model::record::{Call, Record};
 use crate::model::scenario::{
     Breakpoint, CallFilter, DrillSpec, JITTER, Pattern, Start, Step, StepIx, Subject, Target, Trigger,
-    Variant, earliest_with_breakpoints, without_steps,
+    Variant, VerbId, earliest_with_breakpoints, without_steps,
 };
 use crate::running::drill::{Driver, Options, recovery};
 use crate::running::fuzz::{Recovery, shape};
@@ -375,7 +375,7 @@ fn with_outages_as_one_step(drill: &DrillSpec) -> DrillSpec {
         let ends_it = is_for_down || restart.action.args == fault.action.args;
         let lasts = moments[index + 1].saturating_sub(moments[index]);
 
-        if fault.action.is("kill") && fault.lasts.is_none() && ends_it && !lasts.is_zero() {
+        if fault.action.does(VerbId::Kill) && fault.lasts.is_none() && ends_it && !lasts.is_zero() {
             merged.steps[index].lasts = Some(lasts);
             gone.insert(index + 1);
         } else if is_for_down && moments[index + 1] >= drill.end_of_breakpoints() {

@@ -9,7 +9,7 @@ use firedrill_world::Instant;
 
 use crate::model::outcome::Failure;
 use crate::model::record::{ClientWork, Expectation, ExpectationState, Firing, Record, identity};
-use crate::model::scenario::{Action, CONVERGES, DrillSpec, Expect, Fact, LINEARIZABLE};
+use crate::model::scenario::{Action, CONVERGES, DrillSpec, Expect, Fact, LINEARIZABLE, VerbId};
 
 /// Which expectations were missed that had begun to count, by what they are about. One that never did says nothing of why others
 /// are missed.
@@ -108,9 +108,9 @@ fn reason(scenario: &DrillSpec, record: &Record) -> Option<String> {
 
 /// How a step keeps a disk from storing, if it does.
 fn fault_of_disk(action: &Action) -> Option<&str> {
-    match action.verb.name {
-        "disk" => action.args.text("state").filter(|state| *state != "works"),
-        name => ["fail_sync", "disk_error"].contains(&name).then_some(name),
+    match action.verb.id() {
+        VerbId::Disk => action.args.text("state").filter(|state| *state != "works"),
+        verb => verb.properties().fails_writes.then_some(verb.name()),
     }
 }
 

@@ -17,7 +17,7 @@ use crate::model::ordering::Gather;
 use crate::model::record::Record;
 use crate::model::scenario::{
     Action, Breakpoint, ClientLoad, Dialect, DrillSpec, Fact, Host, Moment, Pattern, SEEDS_A_SETUP,
-    SHARED_BOOT, Start, Step, Subject, Target, Trigger, Verb, earliest_with_breakpoints, made_up,
+    SHARED_BOOT, Start, Step, Subject, Target, Trigger, Verb, VerbId, earliest_with_breakpoints, made_up,
     without_steps,
 };
 use crate::running::drill::Driver;
@@ -44,7 +44,7 @@ pub(super) fn tree(
     let words = words.clone();
     let mut verbs = words.verbs.clone();
     // For a program, a power loss is no milder than `stop`: it has bugs of its own.
-    verbs.retain(|verb| verb.name != "kill" || !words.capabilities.programs);
+    verbs.retain(|verb| verb.id() != VerbId::Kill || !words.capabilities.programs);
     let names = |scenario: &DrillSpec| -> Vec<String> {
         scenario.hosts.iter().map(|host| host.name.clone()).collect()
     };

@@ -199,7 +199,7 @@ impl<D: Engine> Driver for OfTest<D> {
         }
 
         let mut verbs = self.verbs(like);
-        verbs.retain(|verb| options.draws(verb.name));
+        verbs.retain(|verb| options.draws(verb.id()));
         let rota = TestRota {
             like,
             words: &D::dialect(),
@@ -218,7 +218,7 @@ impl<D: Engine> Driver for OfTest<D> {
         let run = self.calm_run(like);
         let end = self.end_of(like, &run);
         let mut verbs = self.verbs(like);
-        verbs.retain(|verb| options.draws(verb.name));
+        verbs.retain(|verb| options.draws(verb.id()));
         let traffic =
             run.passages.iter().copied().filter(|packet| packet.sent <= Instant::ZERO.after(end)).collect();
         let targets = self.targets(like);

@@ -9,6 +9,7 @@ use firedrill_world::HostIx;
 use super::args::{Args, Target, Value};
 use super::stack::KEYS_OF_PROCEDURE;
 use super::verb::{Objection, Verb};
+use super::verb_table::VerbId;
 use crate::model::file::{Form, Key, Written, list};
 use crate::model::ordering::Gather;
 use crate::model::text::say;
@@ -49,9 +50,15 @@ impl Action {
         self.verb.name == verb
     }
 
+    /// Whether it is this verb of the testbed.
+    #[doc(hidden)]
+    pub fn does(&self, verb: VerbId) -> bool {
+        self.verb.id() == verb
+    }
+
     /// Whether it starts hosts again just as they were.
     pub(crate) fn is_plain_restart(&self) -> bool {
-        self.is("restart") && self.args.0.keys().all(|key| *key == "target")
+        self.does(VerbId::Restart) && self.args.0.keys().all(|key| *key == "target")
     }
 
     /// Whether it changes how a node runs. `power_loss` only decides what the node finds on its disk.
@@ -119,15 +126,14 @@ impl Action {
     /// The keys that shrinking may remove or lower. Without `may_fail` or `procedure`, or with another `timeout`, a command would demand
     /// more of the system, and its finding could stay red after the fix.
     pub(crate) fn shrinkable_keys(&self) -> impl Iterator<Item = &'static Key> {
-        self.verb
-            .keys
-            .iter()
-            .filter(|key| !(self.is("run") && matches!(key.name, "may_fail" | "timeout" | "procedure")))
+        self.verb.keys.iter().filter(|key| {
+            !(self.does(VerbId::Run) && matches!(key.name, "may_fail" | "timeout" | "procedure"))
+        })
     }
 
     /// The name of the procedure that it runs, if it runs one.
     pub(crate) fn procedure(&self) -> Option<&str> {
-        if self.is("run") { self.args.text("procedure") } else { None }
+        if self.does(VerbId::Run) { self.args.text("procedure") } else { None }
     }
 
     /// What does less to the same hosts: by a milder verb, or with fewer values.

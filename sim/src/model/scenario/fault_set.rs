@@ -8,10 +8,11 @@ use serde::{Deserialize, Serialize};
 
 use super::args::Target;
 use super::model::{Start, Step};
+use super::verb_table::VerbId;
 use crate::model::ordering::Gather;
 
 /// The keys of `restart` that are faults of their own, and the names of those.
-const RESTART_KEYS: [(&str, &str); 2] = [("wall", "clock_step"), ("lose_disk", LOSE_DISK)];
+const RESTART_KEYS: [(&str, &str); 2] = [("wall", VerbId::ClockStep.name()), ("lose_disk", LOSE_DISK)];
 pub(super) const LOSE_DISK: &str = "lose_disk";
 /// Takes the place of the verb in the class of a procedure.
 pub(super) const PROCEDURE: &str = "procedure";
@@ -26,11 +27,7 @@ pub(crate) struct FaultClass {
 
 impl FaultClass {
     fn new(verb: &str, target: &str) -> Self {
-        let verb = match verb {
-            "restart" => "kill",
-            "isolate" | "cut" | "hold" => "partition",
-            other => other,
-        };
+        let verb = VerbId::of(verb).properties().counts_as.map_or(verb, |other| other.name());
         Self { verb: verb.to_owned(), target: target.to_owned() }
     }
 
@@ -189,7 +186,7 @@ fn retain_hosts<E>(step: &mut Step<E>, keeps: impl Fn(&HostIx) -> bool) -> bool 
 }
 
 fn restart_keys<E>(step: &Step<E>) -> Vec<(&'static str, &'static str)> {
-    let is_set = |key| step.action.is("restart") && step.action.args.0.contains_key(key);
+    let is_set = |key| step.action.does(VerbId::Restart) && step.action.args.0.contains_key(key);
     RESTART_KEYS.into_iter().filter(|(key, _)| is_set(*key)).collect()
 }
 
@@ -200,16 +197,16 @@ fn outages_ended<E>(steps: &[Step<E>], supervised: &[HostIx]) -> Vec<Option<Vec<
 
     for (index, Step { action, lasts, .. }) in steps.iter().enumerate() {
         let hosts = action.args.hosts("target");
-        match action.verb.name {
-            "kill" | "stop" | "crash" if lasts.is_none() => {
-                let stays_down = |host: &&HostIx| !action.is("crash") || !supervised.contains(host);
+        match action.verb.id() {
+            verb if verb.takes_down() && lasts.is_none() => {
+                let stays_down = |host: &&HostIx| !action.does(VerbId::Crash) || !supervised.contains(host);
                 down.extend(hosts.iter().filter(stays_down).map(|host| (*host, index)));
             }
-            "restart" if action.args.targets().any(|target| *target == Target::DOWN) => {
+            VerbId::Restart if action.args.targets().any(|target| *target == Target::DOWN) => {
                 down.clear();
                 ended[index] = Some(Vec::new());
             }
-            "restart" if !hosts.is_empty() => {
+            VerbId::Restart if !hosts.is_empty() => {
                 let outages: Vec<usize> = hosts.iter().filter_map(|host| down.remove(host)).collect();
                 ended[index] = (outages.len() == hosts.len()).then_some(outages);
             }

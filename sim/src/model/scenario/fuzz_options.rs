@@ -9,6 +9,7 @@ use super::demands::{FINDS, SEEDS, check_invariant};
 use super::known::KnownFailure;
 use super::stack::{FaultVerb, Faults};
 use super::values::Names;
+use super::verb_table::VerbId;
 use crate::model::file::{Fields, Key, Kind, Page, Problems, Written, key, texts};
 use crate::model::verdict;
 
@@ -171,11 +172,11 @@ impl FuzzOptions {
         self.faults.as_ref().is_none_or(|faults| faults.selects(fault))
     }
 
-    pub(crate) fn draws(&self, verb: &str) -> bool {
+    pub(crate) fn draws(&self, verb: VerbId) -> bool {
         self.faults.as_ref().is_none_or(|faults| faults.has(verb))
     }
 
-    pub(crate) fn admits(&self, verb: &str, host: HostIx) -> bool {
+    pub(crate) fn admits(&self, verb: VerbId, host: HostIx) -> bool {
         self.draws(verb) && self.targets.as_ref().is_none_or(|targets| targets.contains(&host))
     }
 }

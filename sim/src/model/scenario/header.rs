@@ -13,9 +13,10 @@ use super::demands::{Demands, check_invariant, finding, section};
 use super::finding::FINDING;
 use super::fuzz_options::{FuzzOptions, TUNED_FUZZ};
 use super::known::KnownFailure;
-use super::stack::{FaultVerb, Faults};
+use super::stack::FaultVerb;
 use super::values::Names;
 use super::verb::Verb;
+use super::verb_table::VerbId;
 use crate::model::file::{Fields, Files, Form, Key, Kind, Problems, id, key, text};
 
 /// `[oracles]`.
@@ -67,7 +68,7 @@ pub struct HeaderScope<'a> {
     /// The faults of a back end that has more than the testbed knows.
     pub own_faults: &'a [FaultVerb],
     /// Whether the rest of the file lets random drills strike a host with a verb.
-    pub admits: &'a dyn Fn(&str, HostIx) -> bool,
+    pub admits: &'a dyn Fn(VerbId, HostIx) -> bool,
     /// The invariants of the back end. Names are not checked if this is empty.
     pub invariants: &'a [&'a str],
     /// Those that cannot be turned off, because a violation ends the run.
@@ -164,10 +165,10 @@ fn fuzz_options(fields: &Fields<'_>, scope: &HeaderScope<'_>, problems: &mut Pro
     let options = FuzzOptions::read(fields, scope.names, scope.own_faults, scope.invariants, problems);
 
     let hosts = scope.names.hosts().len();
-    let is_possible = |verb: &str| {
+    let is_possible = |verb: VerbId| {
         (0..hosts).map(HostIx).any(|host| options.admits(verb, host) && (scope.admits)(verb, host))
     };
-    let has_faults = scope.verbs.iter().any(|verb| Faults::is_fault(verb.name) && is_possible(verb.name))
+    let has_faults = scope.verbs.iter().any(|verb| verb.id().is_fault() && is_possible(verb.id()))
         || scope.own_faults.iter().any(|fault| options.selects(*fault));
 
     // After another problem, the hosts or faults may be incomplete.

@@ -2,6 +2,7 @@
 
 use super::fault_set::{FaultSet, LOSE_DISK, PROCEDURE};
 use super::stack::{FaultVerb, Faults};
+use super::verb_table::VerbId;
 use crate::model::file::{Problems, Span, suggestion};
 
 const AFTER: &str = " after ";
@@ -41,7 +42,7 @@ impl KnownFailure {
         own_faults: &[FaultVerb],
         problems: &mut Problems,
     ) {
-        let common = || Faults::known().filter(|name| Faults::is_fault(name));
+        let common = || Faults::verbs().map(VerbId::name);
         let verbs =
             || common().chain(own_faults.iter().map(|fault| fault.name)).chain([LOSE_DISK, PROCEDURE]);
 

@@ -36,6 +36,7 @@ pub mod stack;
 mod steps;
 mod values;
 mod verb;
+mod verb_table;
 mod verbs;
 mod words;
 mod workload;
@@ -87,6 +88,9 @@ pub use spec::DrillSpec;
 pub use steps::{STEP, Steps, earliest, ids, steps};
 pub use values::{Names, action};
 pub use verb::{Act, Cast, LinkChange, Need, Objection, Setting, Verb, ways};
+#[doc(hidden)]
+pub use verb_table::VerbId;
+pub(crate) use verb_table::{Consent, Facility, FaultKind, Victim};
 pub use verbs::{FROM, TO, VERBS, WHO};
 #[doc(hidden)]
 pub use words::CHECKED;

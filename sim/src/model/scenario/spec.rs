@@ -14,6 +14,7 @@ use super::fuzz_options::FuzzOptions;
 use super::model::{Campaign, Expect, Host, Start, Step};
 use super::resumes::Resumes;
 use super::stack::Stack;
+use super::verb_table::VerbId;
 use crate::model::file::{SourceFile, Table};
 use crate::model::text::Secrets;
 use crate::model::verdict::Waivers;
@@ -86,7 +87,7 @@ pub(crate) struct Purpose {
     pub(crate) service: String,
     pub(crate) situation: String,
     /// The situation has come about if a step with this verb had an effect.
-    pub(crate) verb: &'static str,
+    pub(crate) verb: VerbId,
     /// Whether a procedure takes the place of the fault.
     pub(crate) is_procedure: bool,
     /// Whether the file has not asked for the situation, so that its failure is only reported.

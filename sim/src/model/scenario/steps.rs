@@ -10,6 +10,7 @@ use super::model::{Start, Step, StepIx};
 use super::scene::{Ids, Scene, step, within_limit};
 use super::values::action;
 use super::verb::{Need, Verb};
+use super::verb_table::VerbId;
 use crate::model::file::values::words;
 use crate::model::file::{
     Entry, Fields, Key, Kind, Problems, Span, Table, Value as Written, id, key, list, mistyped, text, wrong,
@@ -460,7 +461,7 @@ fn ends_by_itself(
     problems: &mut Problems,
 ) {
     let Some(given) = fields.entry("for").filter(|_| !verb.takes_for()) else { return };
-    let help = if verb.name == "stop" {
+    let help = if verb.id() == VerbId::Stop {
         "a node that went down stays down; add a step with `restart`".to_owned()
     } else {
         format!(

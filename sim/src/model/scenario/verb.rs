@@ -9,6 +9,7 @@ use std::time::Duration;
 use firedrill_world::{DiskHealth, Fault, HostIx, LinkSpec, Sieve, Way};
 
 use super::args::Args;
+use super::verb_table::VerbId;
 use crate::model::file::Key;
 
 /// A verb: its words, and what it does.
@@ -70,7 +71,7 @@ impl Verb {
 
     /// Whether a step with this verb may have `for`. Unlike a fault that [lasts](Self::lasts), a `kill` without it is never undone.
     pub(crate) fn takes_for(&self) -> bool {
-        self.lasts() || self.name == "kill"
+        self.lasts() || self.id() == VerbId::Kill
     }
 
     /// Whether it stands until `for` or the drill is over.

@@ -3,6 +3,7 @@
 
 use super::belief::Sort;
 use super::verb::Verb;
+use super::verb_table::VerbId;
 use super::verbs::VERBS;
 use crate::model::file::Table;
 
@@ -198,6 +199,11 @@ impl Vocabulary {
     /// The verb of this name.
     pub fn verb(&self, name: &str) -> Option<&'static Verb> {
         self.verbs.iter().find(|verb| verb.name == name).copied()
+    }
+
+    /// This verb of the testbed, if the back end has it.
+    pub(crate) fn find(&self, verb: VerbId) -> Option<&'static Verb> {
+        self.verb(verb.name())
     }
 
     /// The event of this name.

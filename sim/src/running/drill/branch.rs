@@ -9,7 +9,7 @@ use std::time::Duration;
 use firedrill_world::{Fault, HostIx, Instant, Rng, Seed, micros};
 
 use crate::model::record::Change;
-use crate::model::scenario::{Act, Action, Cast, StepIx};
+use crate::model::scenario::{Act, Action, Cast, StepIx, VerbId};
 
 /// Where a run leaves the course that its seed gives it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -107,14 +107,14 @@ impl Variation {
 
     pub(super) fn leaves_out(&self, step: StepIx, action: &Action, now: Instant) -> bool {
         // A `heal` or a `restart` may be what saves a future.
-        let is_fault = || action.verb.lasts() || crate::running::fuzz::GOES_DOWN.contains(&action.verb.name);
+        let is_fault = || action.verb.lasts() || action.verb.id().takes_down();
         self.plan(step) == Plan::LeaveOut || (self.until.is_some_and(|until| now > until) && is_fault())
     }
 
     /// Takes note that a step does not act.
     pub(super) fn leave_out(&mut self, step: StepIx, action: &Action, cast: Cast) {
         self.changes.insert((step, Change::LeftOut));
-        if action.is("crash") {
+        if action.does(VerbId::Crash) {
             self.spared.extend(action.args.named());
         }
         let Act::Does(faults) = action.verb.act else { return };

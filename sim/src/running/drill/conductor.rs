@@ -19,7 +19,7 @@ use super::targets::without_target;
 use crate::model::record::{Change, Firing, Record};
 use crate::model::scenario::{
     Act, Action, Cast, DrillSpec, Expect, Fact, Moment, Pattern, Setting, Start, Step, StepIx, Target,
-    Trigger, Window,
+    Trigger, VerbId, Window,
 };
 use crate::model::text::say::time;
 
@@ -503,7 +503,7 @@ impl<'s, L: Levers, T> Conductor<'s, L, T> {
             }
             Act::Does(faults) => {
                 let traces = self.apply(faults(&action.args, cast));
-                if action.is("kill") && self.script.steps[ix.0].lasts.is_some() {
+                if action.does(VerbId::Kill) && self.script.steps[ix.0].lasts.is_some() {
                     let token = self.stand(ix, action, Vec::new(), now).0;
                     self.killed.extend(action.args.named().map(|host| (host, token)));
                 }

@@ -24,7 +24,7 @@ use crate::model::record::trail::{Trail, happens};
 use crate::model::record::{Beliefs, BrokenRule, Call, EventKind, ProcessExit};
 use crate::model::scenario::{
     ANSWERS, Claim, ClientLoad, DrillSpec, Fact, InvariantRow, LOG, STAYS_UP, Start, StepIx, TIME_GOES_ON,
-    Window,
+    VerbId, Window,
 };
 use crate::model::text::inert;
 use crate::model::verdict::Cause;
@@ -204,7 +204,7 @@ impl<'s, S: System> Simulated<'s, S> {
             Traffic::new(load, workload, servers.into_iter().collect(), &seed.fork("clients"))
         });
         let mut sim = Sim::new(&hosts, &scenario.net, &seed.fork("engine"), boot);
-        if scenario.steps.iter().any(|step| step.action.is("replay_frames")) {
+        if scenario.steps.iter().any(|step| step.action.does(VerbId::ReplayFrames)) {
             sim.keep_frames();
         }
         if options.trace {

@@ -10,8 +10,8 @@ use super::options::Options;
 use super::play::{Playing, Purpose, limited};
 use crate::model::record::Record;
 use crate::model::scenario::{
-    Breakpoint, DrillSpec, SHARED_BOOT, Start, Step, Trigger, Window, earliest_with_breakpoints, shared_boot,
-    shared_luck,
+    Breakpoint, DrillSpec, SHARED_BOOT, Start, Step, Trigger, VerbId, Window, earliest_with_breakpoints,
+    shared_boot, shared_luck,
 };
 use crate::running::stop::Stop;
 use crate::running::system::{Linux, System, Words};
@@ -141,7 +141,7 @@ fn common_steps(one: &DrillSpec, other: &DrillSpec) -> usize {
 pub(crate) fn first_influence(scenario: &DrillSpec, common: usize) -> Option<Duration> {
     let moments = earliest_with_breakpoints(&scenario.steps);
     let influence = |(ix, step): (usize, &Step<Trigger>)| match step.start {
-        _ if step.action.reconfigures() || step.action.is("replay_frames") => None,
+        _ if step.action.reconfigures() || step.action.does(VerbId::ReplayFrames) => None,
         _ if Breakpoint::is_in_first_start(step) => None,
         Start::At(at) => Some(at),
         Start::AfterStep(before, _) => Some(moments[before.0]),

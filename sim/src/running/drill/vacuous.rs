@@ -4,7 +4,6 @@ use firedrill_world::Instant;
 
 use crate::model::record::basis::Basis;
 use crate::model::record::{Expectation, Firing, Record};
-use crate::model::scenario::stack::Faults;
 use crate::model::scenario::{DrillSpec, Expect, Step, Window};
 use crate::model::text::say::time;
 
@@ -35,7 +34,7 @@ pub fn warn_of_early_expectations<F, E, T>(
         }
     }
 
-    let is_fault = |firing: &&Firing| Faults::is_fault(steps[firing.step.0].action.verb.name);
+    let is_fault = |firing: &&Firing| steps[firing.step.0].action.verb.id().is_fault();
     let Some(fault) = firings.iter().find(is_fault).map(|firing| firing.at) else { return };
     let fault_after = fault.since(Instant::ZERO);
 

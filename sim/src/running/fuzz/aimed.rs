@@ -8,14 +8,14 @@ use std::time::Duration;
 use firedrill_world::{HostIx, Seed};
 
 use super::activity::Activity;
-use super::draw::{Draw, GOES_DOWN, at, is_drawn};
+use super::draw::{Draw, at, is_drawn};
 use super::survey::{Phase, Point, Survey};
 use crate::model::file::Form;
 use crate::model::ordering::OrderByKey;
 use crate::model::scenario::stack::{Role, Stack};
 use crate::model::scenario::{
     Action, Breakpoint, CallFilter, DrillSpec, FuzzOptions, Operation, SEEDS_A_BOOT, Start, Step, StepIx,
-    Target, Trigger, Value, Verb,
+    Target, Trigger, Value, Verb, VerbId, Victim,
 };
 
 /// Fewest and most episodes.
@@ -52,10 +52,10 @@ pub(super) fn strikes_boot(drill: &DrillSpec) -> bool {
 
 /// Losing a machine or a while of its life is what most systems get wrong.
 pub(super) fn weight(verb: &Verb) -> u64 {
-    match verb.name {
-        "kill" => 12,
-        "pause" => 6,
-        "crash" | "isolate" | "partition" | "hold" | "disk" => 4,
+    match verb.id() {
+        VerbId::Kill => 12,
+        VerbId::Pause => 6,
+        VerbId::Crash | VerbId::Isolate | VerbId::Partition | VerbId::Hold | VerbId::Disk => 4,
         _ => 1,
     }
 }
@@ -75,7 +75,7 @@ impl<'a> Aim<'a> {
     /// `commands` are the moments at which the drill runs one.
     pub(super) fn episodes(&mut self, commands: impl Iterator<Item = Duration>) -> Vec<Episode> {
         let verbs = self.draw.words.verbs.iter().copied().filter(|verb| is_drawn(verb, self.draw.words));
-        let needs_peers = |verb: &Verb| verb.name == "isolate" || verb.keys[0].name != "target";
+        let needs_peers = |verb: &Verb| verb.id().properties().victim == Victim::Links;
         let is_possible = |verb: &&Verb| {
             let hosts = self.hosts(verb).len();
             hosts > usize::from(needs_peers(verb))
@@ -102,8 +102,8 @@ impl<'a> Aim<'a> {
     /// Who may have this fault.
     pub(super) fn hosts(&self, verb: &Verb) -> Vec<HostIx> {
         let admits = |host: &HostIx| {
-            self.tuning.admits(verb.name, *host)
-                && self.stack.is_none_or(|stack| stack.admits(verb.name, *host))
+            self.tuning.admits(verb.id(), *host)
+                && self.stack.is_none_or(|stack| stack.admits(verb.id(), *host))
         };
         (0..self.drill.hosts.len()).map(HostIx).filter(admits).collect()
     }
@@ -115,8 +115,8 @@ impl<'a> Aim<'a> {
         let mut hosts = Vec::new();
         for client in stack.client_programs() {
             let is_allowed = |host: &&HostIx| {
-                self.tuning.admits("pause", **host)
-                    && (client.table.get("faults").is_none() || stack.admits("pause", **host))
+                self.tuning.admits(VerbId::Pause, **host)
+                    && (client.table.get("faults").is_none() || stack.admits(VerbId::Pause, **host))
             };
             hosts.extend(client.hosts.iter().filter(is_allowed));
         }
@@ -126,8 +126,8 @@ impl<'a> Aim<'a> {
     pub(super) fn roles(&self, verb: &Verb) -> Vec<&'a Role> {
         let hosts = self.hosts(verb);
         let admits = |role: &&Role| {
-            role.hosts.iter().all(|host| self.tuning.admits(verb.name, *host))
-                && role.admits(verb.name, &hosts)
+            role.hosts.iter().all(|host| self.tuning.admits(verb.id(), *host))
+                && role.admits(verb.id(), &hosts)
         };
         self.stack.iter().flat_map(|stack| &stack.roles).filter(admits).collect()
     }
@@ -183,8 +183,8 @@ impl<'a> Aim<'a> {
     }
 
     fn in_boot(&mut self) -> Option<Episode> {
-        let fells = |verb: &&Verb| GOES_DOWN.contains(&verb.name);
-        let kill = self.draw.words.verb("kill").filter(|kill| !self.hosts(kill).is_empty());
+        let fells = |verb: &&Verb| verb.id().takes_down();
+        let kill = self.draw.words.find(VerbId::Kill).filter(|kill| !self.hosts(kill).is_empty());
         let verb = self.kinds.iter().copied().find(fells).or(kill).unwrap_or(self.kinds[0]);
         let (breakpoint, host) = self.at_start(Phase::Boot, &self.hosts(verb))?;
         let start = self.hit(Breakpoint { from: Some(Duration::ZERO), ..breakpoint });
@@ -296,7 +296,7 @@ impl<'a> Aim<'a> {
         target: Target,
         left: Duration,
     ) {
-        let goes_down = GOES_DOWN.contains(&verb.name);
+        let goes_down = verb.id().takes_down();
         // Either nobody notices it, or every timeout does.
         let lasts = match self.draw.one_in(if goes_down { 2 } else { 4 }) {
             Some(()) => self.draw.span(1, 2).min(left / 2),
@@ -305,10 +305,10 @@ impl<'a> Aim<'a> {
         let lasts = lasts.max(MILLISECOND);
         let action = self.action(verb, target);
         steps.push(Step { start, lasts: verb.lasts().then_some(lasts), ..at(Duration::ZERO, action) });
-        if let Some(restart) = self.draw.words.verb("restart").filter(|_| goes_down) {
+        if let Some(restart) = self.draw.words.find(VerbId::Restart).filter(|_| goes_down) {
             let named = steps.last().map(|step| step.action.args.hosts("target").to_vec());
             // After `stop` or `crash` the node may be up, and to restart it by name would cut its power.
-            let who = named.filter(|named| !named.is_empty() && verb.name == "kill");
+            let who = named.filter(|named| !named.is_empty() && verb.id() == VerbId::Kill);
             let action = Action::new(restart).with("target", who.map_or(Target::DOWN, Target::Hosts));
             let start = Start::AfterStep(StepIx(steps.len() - 1), lasts);
             steps.extend(self.power_loss_after_crash(steps, lasts / 2));
@@ -318,8 +318,9 @@ impl<'a> Aim<'a> {
 
     /// Now and then a machine loses power before its crashed program is back, and with it what that program had not synced.
     fn power_loss_after_crash(&mut self, steps: &[Step<Trigger>], delay: Duration) -> Option<Step<Trigger>> {
-        let crashed = steps.last().filter(|step| step.action.is("crash"))?.action.args.hosts("target");
-        let kill = self.draw.words.verb("kill")?;
+        let crashed =
+            steps.last().filter(|step| step.action.does(VerbId::Crash))?.action.args.hosts("target");
+        let kill = self.draw.words.find(VerbId::Kill)?;
 
         let mut hosts = self.hosts(kill);
         hosts.retain(|host| crashed.contains(host));

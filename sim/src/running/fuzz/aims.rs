@@ -10,14 +10,13 @@ use firedrill_world::{HostIx, Seed};
 
 use super::draw::{Draw, at};
 use super::survey::phrase;
-use super::test_faults::Facility;
 use super::test_rota::TestPairs;
-use super::timed::{Timed, acts_on_hosts, millis};
+use super::timed::{Timed, millis};
 use crate::model::ordering::OrderByKey;
 use crate::model::record::{Event, EventKind};
 use crate::model::scenario::{
-    Action, Breakpoint, CallFilter, DrillSpec, Operation, Purpose, SYMBOLS, Start, Step, Target, Trigger,
-    Value, Verb,
+    Action, Breakpoint, CallFilter, DrillSpec, Facility, Operation, Purpose, SYMBOLS, Start, Step, Target,
+    Trigger, Value, Verb, VerbId,
 };
 
 /// The key that makes a `kill` silent.
@@ -132,13 +131,13 @@ impl Aims {
         }
 
         let servers = self.servers(timed);
-        if verb.name == "partition" && servers.len() > 1 && draw.one_in(4).is_none() {
+        if verb.id() == VerbId::Partition && servers.len() > 1 && draw.one_in(4).is_none() {
             let actions = self.split(timed, verb, servers, draw);
             return Fault { at_ms, lasts_ms: draw.between(SPLIT_MS), actions, begins: Begins::AtItsTime };
         }
 
         let mut action = timed.aim(draw.action(verb, timed.like.hosts.len()), packet, draw);
-        if verb.name == "link" && draw.one_in(2).is_some() {
+        if verb.id() == VerbId::Link && draw.one_in(2).is_some() {
             // A slow or lossy network widens the races of the other faults.
             let actions = vec![action.with("from", Target::ALL).with("to", Target::ALL)];
             return Fault {
@@ -157,13 +156,13 @@ impl Aims {
 
         let mut begins = Begins::AtItsTime;
         let mut target = None;
-        let needs_barrier = Facility::of(verb) == Some(Facility::Barriers);
+        let needs_barrier = verb.id().properties().needs == Some(Facility::Barriers);
         match if needs_barrier { 3 } else { draw.between((1, 3)) } {
             1 => target = role(draw),
             2 => {
                 let users = timed.users(verb);
                 let victims =
-                    users.as_ref().unwrap_or(if acts_on_hosts(verb) { &timed.targets } else { &servers });
+                    users.as_ref().unwrap_or(if verb.id().harms_host() { &timed.targets } else { &servers });
                 if let Some((breakpoint, from_ms)) = self.line(victims, at_ms, draw) {
                     target = (!breakpoint.on.is_empty()).then_some(Target::THERE);
                     begins = Begins::CountedFromItsTime(breakpoint);
@@ -190,10 +189,10 @@ impl Aims {
     /// The next call of some point, for a verb that can strike there.
     fn point(timed: &Timed, verb: &Verb, draw: &mut Draw<'_>) -> Option<Breakpoint> {
         let points = match timed.users(verb) {
-            Some(users) if Facility::of(verb) == Some(Facility::Barriers) => {
+            Some(users) if verb.id().properties().needs == Some(Facility::Barriers) => {
                 timed.work.points(&users, |operation| operation == Operation::Barrier)
             }
-            None if verb.name == "kill" => timed.work.points(&timed.targets, |_| true),
+            None if verb.id() == VerbId::Kill => timed.work.points(&timed.targets, |_| true),
             Some(_) | None => return None,
         };
 
@@ -241,7 +240,7 @@ impl Aims {
         let mut side = None;
         let mut actions = Vec::new();
 
-        if let Some(cut) = timed.verb("cut").filter(may_add).filter(|_| draw.one_in(3).is_none()) {
+        if let Some(cut) = timed.find(VerbId::Cut).filter(may_add).filter(|_| draw.one_in(3).is_none()) {
             // Every client reaches both sides.
             side = role(draw);
             let one = side.clone().unwrap_or_else(|| Target::Hosts(minority.clone()));
@@ -258,7 +257,7 @@ impl Aims {
         // A wrong clock does most harm to a host that nobody can correct.
         minority.retain(|host| timed.targets.contains(host));
         let side = side.or_else(|| (!minority.is_empty()).then_some(Target::Hosts(minority)));
-        if let Some((step, side)) = timed.verb("clock_step").filter(may_add).zip(side)
+        if let Some((step, side)) = timed.find(VerbId::ClockStep).filter(may_add).zip(side)
             && draw.one_in(2).is_some()
         {
             actions.push(draw.action(step, timed.like.hosts.len()).with("target", side));
@@ -298,11 +297,11 @@ impl Fault {
 }
 
 fn weight(verb: &Verb) -> u64 {
-    match verb.name {
-        "kill" => 6,
-        "partition" => 4,
-        "link" => 3,
-        "clock_step" => 2,
+    match verb.id() {
+        VerbId::Kill => 6,
+        VerbId::Partition => 4,
+        VerbId::Link => 3,
+        VerbId::ClockStep => 2,
         _ => 1,
     }
 }

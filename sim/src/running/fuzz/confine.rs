@@ -4,8 +4,10 @@ use firedrill_world::{HostIx, Seed};
 
 use super::draw::Draw;
 use super::settings::sole_survivors;
-use crate::model::scenario::stack::{Faults, Stack};
-use crate::model::scenario::{Dialect, DrillSpec, FuzzOptions, Start, Step, Target, Trigger, without_steps};
+use crate::model::scenario::stack::Stack;
+use crate::model::scenario::{
+    Dialect, DrillSpec, FuzzOptions, Start, Step, Target, Trigger, VerbId, without_steps,
+};
 
 pub(crate) fn confine(drill: &mut DrillSpec, tuning: &FuzzOptions, words: &Dialect) {
     let mut draw = Draw { rng: Seed::from_u64(drill.seed).fork("confine").rng(), words };
@@ -15,18 +17,18 @@ pub(crate) fn confine(drill: &mut DrillSpec, tuning: &FuzzOptions, words: &Diale
     let mut kept = vec![true; drill.steps.len()];
     let (mut faults, mut down) = (Vec::new(), Vec::new());
     for (ix, step) in drill.steps.iter_mut().enumerate() {
-        let verb = step.action.verb.name;
-        let (is_restart, named) = (verb == "restart", step.action.args.hosts("target").to_vec());
+        let verb = step.action.verb.id();
+        let (is_restart, named) = (verb == VerbId::Restart, step.action.args.hosts("target").to_vec());
         let ends_a_fault = is_restart
             && (matches!(step.start, Start::AfterStep(..))
                 || step.action.args.targets().any(|target| *target == Target::DOWN)
                 || !named.is_empty() && named.iter().all(|host| down.contains(host)));
         if is_restart {
             down.retain(|host| !named.contains(host));
-        } else if ["kill", "crash"].contains(&verb) {
+        } else if matches!(verb, VerbId::Kill | VerbId::Crash) {
             down.extend(named);
         }
-        if Faults::is_fault(verb) && !ends_a_fault {
+        if verb.is_fault() && !ends_a_fault {
             kept[ix] = tuning.draws(verb) && retarget(step, tuning, drill.stack.as_ref(), shift).is_some();
             kept[ix] &= step.action.objection(hosts).is_none();
             faults.extend(kept[ix].then_some(ix));
@@ -62,7 +64,7 @@ fn retarget(
     shift: usize,
 ) -> Option<()> {
     let Some(mut allowed) = tuning.targets.clone() else { return Some(()) };
-    allowed.retain(|host| stack.is_none_or(|stack| stack.admits(step.action.verb.name, *host)));
+    allowed.retain(|host| stack.is_none_or(|stack| stack.admits(step.action.verb.id(), *host)));
     let instead = allowed[shift.checked_rem(allowed.len())?];
     let there = if let Start::AfterEvent(trigger, _) = &step.start { trigger.hosts() } else { Vec::new() };
     let is_allowed = |target: &Target| {

@@ -19,7 +19,7 @@ use super::timed::millis;
 use crate::model::file::Table;
 use crate::model::ordering::OrderByKey;
 use crate::model::scenario::stack::{Faults, Section};
-use crate::model::scenario::{Action, DrillSpec, Operation, Step, Target, Trigger, Value};
+use crate::model::scenario::{Action, DrillSpec, Operation, Step, Target, Trigger, Value, VerbId};
 
 const MILLISECOND: Duration = Duration::from_millis(1);
 /// Workers are paused for this long before a loss of data, so that a queue has something to lose.
@@ -86,9 +86,7 @@ impl<'a> Rota<'a> {
         // A fault of one service also tests the workers that call it, unless the file keeps all faults away from those.
         let is_tested = |group: &&Group<'_>| {
             let stack = self.like.stack.as_ref();
-            stack.is_none_or(|stack| {
-                Faults::known().any(|verb| Faults::is_fault(verb) && stack.admits(verb, group.hosts[0]))
-            })
+            stack.is_none_or(|stack| Faults::verbs().any(|verb| stack.admits(verb, group.hosts[0])))
         };
         let callers = groups.iter().filter(|group| self.keeps_calling(group, own)).filter(is_tested);
         for group in std::iter::once(own).chain(callers).filter(|group| self.may_hang_unseen(group)) {
@@ -187,7 +185,7 @@ impl<'a> Rota<'a> {
             }
             Harm::Hang => {
                 let moment = within_work(40);
-                steps.extend(self.action("hang", &group.hosts).map(|hang| (moment, hang, None)));
+                steps.extend(self.action(VerbId::Hang, &group.hosts).map(|hang| (moment, hang, None)));
 
                 drill.resumes = self.survey.and_then(|survey| survey.resumes(self.like));
                 drill.settle_within =
@@ -218,7 +216,7 @@ impl<'a> Rota<'a> {
         let restarts_at = moment + MILLISECOND;
         let ends_at = restarts_at + MILLISECOND;
 
-        let lying_disk = self.action("disk", &group.hosts).map(|disk| disk.with("state", "unsynced"));
+        let lying_disk = self.action(VerbId::Disk, &group.hosts).map(|disk| disk.with("state", "unsynced"));
         add(lost.start, lying_disk, Some(ends_at - lost.start + MILLISECOND));
 
         let is_worker = |other: &&Group<'_>| {
@@ -228,7 +226,7 @@ impl<'a> Rota<'a> {
         let workers: Vec<HostIx> =
             groups.iter().filter(is_worker).flat_map(|worker| worker.hosts.clone()).collect();
         let pauses_at = moment.saturating_sub(BACKLOG).max(moment / 2);
-        add(pauses_at, self.action("pause", &workers), Some(ends_at - pauses_at));
+        add(pauses_at, self.action(VerbId::Pause, &workers), Some(ends_at - pauses_at));
 
         // A client has to keep its own record of what was accepted.
         let clients = clients(self.like);
@@ -237,17 +235,17 @@ impl<'a> Rota<'a> {
 
         let loses_everything = Table::parse("power_loss = \"lost\"").expect("this is a table");
         let restart = self
-            .action("restart", &group.hosts)
+            .action(VerbId::Restart, &group.hosts)
             .map(|restart| restart.with("config", Value::Config(loses_everything)));
-        add(moment, self.action("kill", &[&group.hosts[..], &sharers].concat()), None);
+        add(moment, self.action(VerbId::Kill, &[&group.hosts[..], &sharers].concat()), None);
         add(restarts_at, restart, None);
-        add(restarts_at, self.action("restart", &sharers), None);
+        add(restarts_at, self.action(VerbId::Restart, &sharers), None);
         steps
     }
 
     /// `None` without hosts.
-    fn action(self, verb: &str, hosts: &[HostIx]) -> Option<Action> {
-        let verb = self.words.verb(verb).filter(|_| !hosts.is_empty())?;
+    fn action(self, verb: VerbId, hosts: &[HostIx]) -> Option<Action> {
+        let verb = self.words.find(verb).filter(|_| !hosts.is_empty())?;
         Some(Action::new(verb).with("target", Target::Hosts(hosts.to_vec())))
     }
 }

@@ -12,7 +12,7 @@ use crate::model::file::Table;
 use crate::model::record::Call;
 use crate::model::scenario::{
     Action, Breakpoint, CallFilter, Dialect, DrillSpec, FuzzOptions, Start, Step, StepIx, Target, Trigger,
-    Value,
+    Value, VerbId,
 };
 
 /// How long a node stays down.
@@ -32,7 +32,7 @@ impl CrashPoints {
     /// The drill as it is played with a crash, which may fail a command or keep an expectation from holding.
     pub(crate) fn drill(file: &DrillSpec) -> DrillSpec {
         let mut drill = DrillSpec { expects: Vec::new(), fails: None, campaign: None, ..file.clone() };
-        for step in drill.steps.iter_mut().filter(|step| step.action.is("run")) {
+        for step in drill.steps.iter_mut().filter(|step| step.action.does(VerbId::Run)) {
             step.action.args.0.insert("may_fail", Value::Truth(true));
         }
         drill
@@ -47,8 +47,8 @@ impl CrashPoints {
     ) -> Self {
         let stack = &drill.stack;
         let admits = |host| {
-            tuning.admits("kill", host)
-                && stack.as_ref().map_or(!spared.contains(&host), |stack| stack.admits("kill", host))
+            tuning.admits(VerbId::Kill, host)
+                && stack.as_ref().map_or(!spared.contains(&host), |stack| stack.admits(VerbId::Kill, host))
         };
         calls.retain(|call| call.operation.is_output());
         calls.retain(|call| admits(HostIx(call.host)) && call.at_us < micros(drill.end_of_breakpoints()));
@@ -82,12 +82,12 @@ impl CrashPoints {
         point.nth += at_once.filter(counts).count() as u64;
         let step = |start, verb| {
             let action =
-                Action::new(words.verb(verb)?).with("target", Target::Hosts(vec![HostIx(call.host)]));
+                Action::new(words.find(verb)?).with("target", Target::Hosts(vec![HostIx(call.host)]));
             Some(Step { start, ..at(Duration::ZERO, action) })
         };
         let down_for = DOWN_FOR.min(self.drill.time_limit - from - Duration::from_micros(1));
-        let kill = step(Start::AfterEvent(Trigger::Breakpoint(point), Duration::ZERO), "kill")?;
-        let mut restart = step(Start::AfterStep(StepIx(self.drill.steps.len()), down_for), "restart")?;
+        let kill = step(Start::AfterEvent(Trigger::Breakpoint(point), Duration::ZERO), VerbId::Kill)?;
+        let mut restart = step(Start::AfterStep(StepIx(self.drill.steps.len()), down_for), VerbId::Restart)?;
         let config = Table::parse(&format!("power_loss = '{fate}'")).ok()?;
         restart.action = restart.action.with("config", Value::Config(config));
 

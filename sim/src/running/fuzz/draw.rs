@@ -12,8 +12,8 @@ use firedrill_world::{HostIx, Rng, Seed};
 use crate::model::file::{Form, Key, Span, Table};
 use crate::model::ordering::OrderByKey;
 use crate::model::scenario::{
-    ANSWERS, Act, Action, Dialect, DrillSpec, FuzzOptions, Pattern, SettingRow, Severe, Start, Step, Subject,
-    Target, Trigger, Value, Verb, Vocabulary,
+    ANSWERS, Act, Action, Consent, Dialect, DrillSpec, FuzzOptions, Pattern, SettingRow, Severe, Start, Step,
+    Subject, Target, Trigger, Value, Verb, VerbId, Vocabulary,
 };
 
 /// A host whose program has ended sends its last bytes for up to a second, and is down after that.
@@ -26,34 +26,20 @@ const FAULTS_OF_PROGRAMS: (u64, u64) = (1, 3);
 /// Between the start and the first fault, and no more than a quarter of the drill: a cluster that has never been whole fails for reasons of its own.
 const CALM_MS: u64 = 5_000;
 
-/// Faults that a healthy machine does not have. `survives` in `[config]` asks for them.
-const SEVERE: [&str; 3] = ["disk_error", "corrupt_file", "truncate_file"];
-/// The verbs after which a node is down.
-pub(crate) const GOES_DOWN: [&str; 3] = ["kill", "stop", "crash"];
-
-/// Whether a node may give up after this verb, as many do when their disk fails.
-pub(super) fn may_give_up(verb: &str) -> bool {
-    ["disk", "fail_sync", "dns_failure"].contains(&verb) || SEVERE.contains(&verb)
-}
-
-/// Whether a node may be down after it.
-pub(super) fn fells(verb: &str) -> bool {
-    GOES_DOWN.contains(&verb) || may_give_up(verb)
-}
-
 /// Words for hosts that are not drawn by themselves: for one host there are names, and the others have a place of their own.
 const NOT_DRAWN: [&str; 4] = ["any", "down", "next", "there"];
 
 /// Verbs that are not drawn by themselves: `for` and the end of a drill end what stands, and nobody is left to be added.
 pub(super) fn is_drawn(verb: &Verb, words: &Dialect) -> bool {
     let survives = |severe| words.survives.contains(&severe);
-    match verb.name {
-        "restart" | "add_node" => false,
-        "run" | "failover" | "read_only" | "hang" if words.capabilities.programs => false,
-        "corrupt_frames" => survives(Severe::CorruptMessages),
-        "replay_frames" => survives(Severe::ReplayedMessages),
-        name if SEVERE.contains(&name) && words.capabilities.programs => false,
-        _ => !matches!(verb.act, Act::Ends(_)),
+    match verb.id().properties().consent {
+        Consent::Never => false,
+        Consent::Scripted | Consent::FailsOver | Consent::Survives if words.capabilities.programs => false,
+        Consent::CorruptMessages => survives(Severe::CorruptMessages),
+        Consent::ReplayedMessages => survives(Severe::ReplayedMessages),
+        Consent::Always | Consent::Scripted | Consent::FailsOver | Consent::Survives => {
+            !matches!(verb.act, Act::Ends(_))
+        }
     }
 }
 
@@ -121,14 +107,14 @@ pub(super) fn may_lose_quorum(
     let restarts_all = |step: &Step<Trigger>| {
         let is_for_all =
             step.action.args.targets().any(|target| [Target::DOWN, Target::ALL].contains(target));
-        step.action.is("restart") && is_for_all && matches!(step.start, Start::At(_))
+        step.action.does(VerbId::Restart) && is_for_all && matches!(step.start, Start::At(_))
     };
     let back = scenario.steps.iter().rposition(restarts_all);
 
     let mut down = BTreeSet::new();
     let mut unnamed = 0;
     for (place, step) in scenario.steps.iter().enumerate() {
-        let goes_down = GOES_DOWN.contains(&step.action.verb.name);
+        let goes_down = step.action.verb.id().takes_down();
         // Nobody knows when an event comes.
         let is_last = Some(place) > back || !matches!(step.start, Start::At(_));
         if !(goes_down && is_last || gives_up(&step.action)) {
@@ -196,12 +182,14 @@ impl Draw<'_> {
             // One host cannot be split into groups, and no file may say that it is.
             verbs.retain(|verb| !verb.keys.iter().any(|key| matches!(key.kind.form, Form::Groups)));
         }
-        verbs.retain(|verb| tuning.draws(verb.name));
+        verbs.retain(|verb| tuning.draws(verb.id()));
         if verbs.is_empty() {
             return Vec::new();
         }
-        let (kill, restart) =
-            (self.words.verb("kill").filter(|_| tuning.draws("kill")), self.words.verb("restart"));
+        let (kill, restart) = (
+            self.words.find(VerbId::Kill).filter(|_| tuning.draws(VerbId::Kill)),
+            self.words.find(VerbId::Restart),
+        );
         let usual = if self.words.capabilities.programs { FAULTS_OF_PROGRAMS } else { FAULTS };
         let mut planned = Vec::new();
         for _ in 0..self.between(tuning.intensity.map_or(usual, |most| (most.div_ceil(2), most))) {
@@ -210,7 +198,7 @@ impl Draw<'_> {
             let at_ms = self.between((calm_ms, limit_ms - limit_ms / 10));
             let lasts_ms = self.between((1, limit_ms - at_ms));
             let action = self.action(verb, hosts);
-            let goes_down = GOES_DOWN.contains(&verb.name);
+            let goes_down = verb.id().takes_down();
             // Three of four nodes that go down come back.
             if let Some(restart) = restart.filter(|_| goes_down && self.one_in(4) != Some(())) {
                 let again = self.action(restart, hosts).with("target", Target::DOWN);
@@ -259,7 +247,8 @@ impl Draw<'_> {
         }
         let limit_ms = u64::try_from(scenario.time_limit.as_millis()).unwrap_or(u64::MAX);
         let at_ms = self.between((CALM_MS, limit_ms.saturating_sub(1_000)));
-        let restart = Action::new(self.words.verb("restart")?).with("target", Target::Hosts(vec![host]));
+        let restart =
+            Action::new(self.words.find(VerbId::Restart)?).with("target", Target::Hosts(vec![host]));
         Some((at_ms, restart.with("config", Value::Config(self.one_of(&others).clone()))))
     }
 
@@ -269,7 +258,7 @@ impl Draw<'_> {
         if self.words.events.is_empty() || self.one_in(3).is_none() {
             return;
         }
-        let answers = self.words.event(ANSWERS.name).filter(|_| step.action.is("kill"));
+        let answers = self.words.event(ANSWERS.name).filter(|_| step.action.does(VerbId::Kill));
         let mut events = self.words.events.clone();
         // Most programs never have these.
         events.retain(|event| !self.words.capabilities.programs || !["asserts", "ran"].contains(&event.name));

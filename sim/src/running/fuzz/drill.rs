@@ -5,12 +5,13 @@ use std::time::Duration;
 use firedrill_world::{LinkSpec, Seed};
 
 use super::confine::confine;
-use super::draw::{Draw, at, calm_ms, in_order, may_end_below_quorum, may_give_up};
+use super::draw::{Draw, at, calm_ms, in_order, may_end_below_quorum};
 use super::survey::Survey;
 use super::{programs, stack};
 use crate::model::file::Table;
 use crate::model::scenario::{
-    Action, Breakpoint, CHECKED, ClientLoad, Dialect, DrillSpec, FuzzOptions, Host, Start, Target, made_up,
+    Action, Breakpoint, CHECKED, ClientLoad, Dialect, DrillSpec, FuzzOptions, Host, Start, Target, VerbId,
+    made_up,
 };
 use crate::model::text::Secrets;
 
@@ -84,7 +85,9 @@ pub(crate) fn drawn(
 
     if scenario.is_stack() {
         stack::bring_back(&mut scenario, words);
-    } else if let Some(restart) = words.verb("restart").filter(|_| may_end_below_quorum(&scenario, words)) {
+    } else if let Some(restart) =
+        words.find(VerbId::Restart).filter(|_| may_end_below_quorum(&scenario, words))
+    {
         let again = Action::new(restart).with("target", Target::DOWN);
         scenario.steps.push(at(scenario.end_of_breakpoints(), again));
     }
@@ -106,7 +109,7 @@ pub(super) fn end_in_time(scenario: &mut DrillSpec, words: &Dialect) {
             }
         }
         // Who gives up is restarted a millisecond before the end, and must not meet the fault again.
-        let gives_up = words.capabilities.programs && may_give_up(step.action.verb.name);
+        let gives_up = words.capabilities.programs && step.action.verb.id().may_give_up();
         let left = left
             .checked_sub(Duration::from_millis(2))
             .filter(|early| gives_up && !early.is_zero())

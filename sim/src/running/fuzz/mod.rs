@@ -57,7 +57,7 @@ pub(crate) use self::confine::confine;
 pub(crate) use self::controls::{Control, Extent, Harm};
 pub(crate) use self::crash_points::CrashPoints;
 pub use self::draw::faults;
-pub(crate) use self::draw::{GOES_DOWN, may_end_below_quorum};
+pub(crate) use self::draw::may_end_below_quorum;
 pub use self::drill::draw_drill;
 pub(crate) use self::drill::drawn;
 pub(crate) use self::possible::possible_faults;

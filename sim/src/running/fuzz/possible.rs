@@ -4,28 +4,26 @@ use firedrill_world::HostIx;
 
 use super::draw::is_drawn;
 use super::settings::survives;
-use crate::model::scenario::stack::{FaultVerb, Service};
-use crate::model::scenario::{Dialect, DrillSpec, Verb};
+use crate::model::scenario::stack::FaultVerb;
+use crate::model::scenario::{Dialect, DrillSpec, Verb, VerbId};
 
 /// The faults of random drills with the hosts of `like`, whatever its `faults` in `[fuzz]` selects.
 pub(crate) fn possible_faults(words: &Dialect, like: Option<&DrillSpec>) -> Vec<FaultVerb> {
     let is_for_programs = |verb: &Verb| {
-        verb.name == "restart"
-            || like.is_some_and(|like| {
-                survives(like, verb.name) || like.is_stack() && Service::is_opt_in(verb.name)
-            })
+        verb.id() == VerbId::Restart
+            || like.is_some_and(|like| survives(like, verb.name) || like.is_stack() && verb.id().is_opt_in())
     };
 
     words
         .verbs
         .iter()
         .filter(|verb| is_drawn(verb, words) || words.capabilities.programs && is_for_programs(verb))
-        .filter(|verb| like.is_none_or(|like| has_target(like, verb.name)))
+        .filter(|verb| like.is_none_or(|like| has_target(like, verb.id())))
         .filter_map(|verb| FaultVerb::common(verb.name))
         .collect()
 }
 
-fn has_target(like: &DrillSpec, verb: &str) -> bool {
+fn has_target(like: &DrillSpec, verb: VerbId) -> bool {
     let Some(stack) = &like.stack else { return true };
     let admitted: Vec<HostIx> =
         (0..stack.hosts.len()).map(HostIx).filter(|host| stack.admits(verb, *host)).collect();

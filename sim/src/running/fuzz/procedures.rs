@@ -12,7 +12,7 @@ use super::aimed::Episode;
 use super::draw::{Draw, at};
 use super::timed::millis;
 use crate::model::scenario::stack::Procedure;
-use crate::model::scenario::{Action, Dialect, DrillSpec, Step, Target, Trigger, Value};
+use crate::model::scenario::{Action, Dialect, DrillSpec, Step, Target, Trigger, Value, VerbId};
 
 /// How many other procedures follow the first one in a sequence.
 const FOLLOWERS: (u64, u64) = (1, 3);
@@ -110,7 +110,7 @@ impl<'a> Runbook<'a> {
     }
 
     fn action(&self, procedure: &Procedure) -> Action {
-        let run = self.draw.words.verb("run").expect("programs have the verb `run`");
+        let run = self.draw.words.find(VerbId::Run).expect("programs have the verb `run`");
 
         Action::new(run)
             .with("on", Target::Hosts(vec![procedure.host]))

@@ -18,7 +18,8 @@ use super::survey::Survey;
 use super::timed::millis;
 use crate::model::file::{Table, values};
 use crate::model::scenario::{
-    Dialect, DrillSpec, FuzzOptions, Purpose, SEEDS_A_BOOT, SEEDS_A_SETUP, SHARED_BOOT, Start, shared_boot,
+    Dialect, DrillSpec, FuzzOptions, Purpose, SEEDS_A_BOOT, SEEDS_A_SETUP, SHARED_BOOT, Start, VerbId,
+    shared_boot,
 };
 
 /// How often the situation in a mixed drill strikes at most.
@@ -156,7 +157,12 @@ fn add_unaimed_steps(
     drill.steps = in_order(planned);
 
     // A command must not wait for an event, which may never come.
-    drill.steps.iter_mut().skip(1).filter(|step| !step.action.is("run")).for_each(|step| draw.aim(step));
+    drill
+        .steps
+        .iter_mut()
+        .skip(1)
+        .filter(|step| !step.action.does(VerbId::Run))
+        .for_each(|step| draw.aim(step));
     if let Some(stack) = drill.stack.clone() {
         stack::aim(drill, &stack, draw.words);
     }

@@ -5,11 +5,11 @@ use std::time::Duration;
 
 use firedrill_world::HostIx;
 
-use super::draw::{GONE_AFTER, at, fells, may_give_up};
+use super::draw::{GONE_AFTER, at};
 use super::drill::end_in_time;
 use super::spare::may_lack_quorum;
 use crate::model::scenario::{
-    Action, Dialect, DrillSpec, Start, Step, StepIx, Target, Trigger, without_steps,
+    Action, Dialect, DrillSpec, Start, Step, StepIx, Target, Trigger, VerbId, without_steps,
 };
 
 /// Which hosts have to run at the end of a drill.
@@ -30,13 +30,14 @@ impl Recovery {
     pub(crate) fn complete(&self, drill: &DrillSpec) -> DrillSpec {
         // Nothing fires at the time limit.
         let mut drill = without_steps(drill, |index| moment(&drill.steps[index]) < Some(drill.time_limit));
-        let Some(restart) = self.dialect.verb("restart").filter(|_| self.is_missing_from(&drill)) else {
+        let Some(restart) = self.dialect.find(VerbId::Restart).filter(|_| self.is_missing_from(&drill))
+        else {
             return drill;
         };
 
         // A host that gave up must not meet the same fault when it starts.
         for step in drill.steps.iter_mut().filter(|step| step.action.verb.lasts() && step.every.is_none()) {
-            if may_give_up(step.action.verb.name) {
+            if step.action.verb.id().may_give_up() {
                 step.lasts.get_or_insert(drill.time_limit);
             }
         }
@@ -66,8 +67,8 @@ fn left_down(drill: &DrillSpec) -> BTreeSet<Option<HostIx>> {
     let mut down = BTreeSet::new();
 
     for (index, step) in drill.steps.iter().enumerate() {
-        let verb = step.action.verb.name;
-        if !fells(verb) || verb == "kill" && step.lasts.is_some() {
+        let verb = step.action.verb.id();
+        if !verb.may_take_down() || verb == VerbId::Kill && step.lasts.is_some() {
             continue;
         }
 
@@ -77,7 +78,7 @@ fn left_down(drill: &DrillSpec) -> BTreeSet<Option<HostIx>> {
                 Some(lasts) => Some(at + lasts),
                 None => (!step.action.verb.lasts()).then_some(at),
             });
-            let is_certain = is_by_name || verb == "kill";
+            let is_certain = is_by_name || verb == VerbId::Kill;
             let earliest = fault_ends.filter(|_| is_certain).unwrap_or(Duration::MAX);
             let ends_drill = drill.ends_after.is_some()
                 && drill.steps.last().is_some_and(|last| std::ptr::eq(last, restart))
@@ -85,7 +86,7 @@ fn left_down(drill: &DrillSpec) -> BTreeSet<Option<HostIx>> {
             ends_drill || moment(restart) >= Some(earliest.min(drill.end_of_breakpoints()))
         };
         let comes_back = |host: &Option<HostIx>| {
-            drill.steps[index..].iter().filter(|later| later.action.is("restart")).any(|restart| {
+            drill.steps[index..].iter().filter(|later| later.action.does(VerbId::Restart)).any(|restart| {
                 let is_for = |symbol| restart.action.args.targets().any(|target| *target == symbol);
                 let is_by_name =
                     is_for(Target::ALL) || restart.action.args.named().any(|it| Some(it) == *host);
@@ -99,8 +100,10 @@ fn left_down(drill: &DrillSpec) -> BTreeSet<Option<HostIx>> {
     }
 
     // A host that may be down for another reason than `kill` is no lost member.
-    let has_only_kills =
-        drill.steps.iter().all(|step| step.action.is("kill") || !fells(step.action.verb.name));
+    let has_only_kills = drill
+        .steps
+        .iter()
+        .all(|step| step.action.does(VerbId::Kill) || !step.action.verb.id().may_take_down());
     if let Some(stack) = &drill.stack
         && has_only_kills
         && !down.contains(&None)

@@ -14,7 +14,9 @@ use crate::model::file::Value;
 use crate::model::ordering::OrderByKey;
 use crate::model::record::FirstStart;
 use crate::model::scenario::stack::{Procedure, Section, Service};
-use crate::model::scenario::{Dialect, DrillSpec, FuzzOptions, Operation, Purpose, ServiceCall, Verb};
+use crate::model::scenario::{
+    Dialect, DrillSpec, FuzzOptions, Operation, Purpose, ServiceCall, Verb, VerbId,
+};
 
 /// A file with a shorter `time_limit` has its long faults shortened.
 const EXTENSION_MAX: Duration = Duration::from_secs(140);
@@ -59,7 +61,7 @@ impl Pair {
         Purpose {
             service: self.service.clone(),
             situation: self.situation(),
-            verb: self.verb.name,
+            verb: self.verb.id(),
             is_procedure: self.procedure.is_some(),
             is_optional: self.is_optional,
             loses_members: self.situation.course.loses_members(),
@@ -108,7 +110,7 @@ impl<'a> Rota<'a> {
             service: service.name.clone(),
             situation: &PROCEDURE,
             procedure: Some(procedure.clone()),
-            verb: self.words.verb("run")?,
+            verb: self.words.find(VerbId::Run)?,
             hosts: vec![procedure.host],
             is_of_dependency: false,
             is_optional: false,
@@ -150,7 +152,7 @@ impl<'a> Rota<'a> {
                 self.tuning.admits(verb, *host)
                     && self.like.stack.as_ref().is_none_or(|stack| stack.admits(verb, *host))
             };
-            is_allowed("kill") || is_allowed("crash")
+            is_allowed(VerbId::Kill) || is_allowed(VerbId::Crash)
         };
         tested
             .filter(|group| is_asked_for || has_data(group))
@@ -232,23 +234,23 @@ impl<'a> Rota<'a> {
         if situation.course == Course::FirstStart
             && group.service.is_some_and(|service| self.first_start(service).sends > 0)
         {
-            names.sort_by_key(|name| *name == "kill");
+            names.sort_by_key(|verb| *verb == VerbId::Kill);
         }
 
-        let mut verbs = names.iter().filter_map(|name| self.words.verb(name));
+        let mut verbs = names.iter().filter_map(|verb| self.words.find(*verb));
         let allowed = verbs.clone().find(|verb| !self.targets(situation, verb, group).is_empty());
         let verb = allowed.or_else(|| verbs.next())?;
         let hosts = self.targets(situation, verb, group);
 
         let is_optional = self.is_optional(verb, group);
         let is_admitted = |host: &HostIx| {
-            is_optional || self.like.stack.as_ref().is_none_or(|stack| stack.admits(verb.name, *host))
+            is_optional || self.like.stack.as_ref().is_none_or(|stack| stack.admits(verb.id(), *host))
         };
         let obstacle = match group.service {
-            Some(service) if Service::is_opt_in(verb.name) && !service.fails_over && !is_optional => {
+            Some(service) if verb.id().is_opt_in() && !service.fails_over && !is_optional => {
                 Some("add `failover = true` to the service")
             }
-            Some(service) if verb.name == "read_only" && !service.has_read_only_mode() => {
+            Some(service) if verb.id() == VerbId::ReadOnly && !service.has_read_only_mode() => {
                 Some("add `read_only_mode` to the service")
             }
             // These are not under test, so nobody misses the faults that they are spared.
@@ -286,8 +288,8 @@ impl<'a> Rota<'a> {
             Vec::new()
         };
         let may_lose_power = |host: &HostIx| {
-            self.tuning.admits("kill", *host)
-                && self.like.stack.as_ref().is_none_or(|stack| stack.admits("kill", *host))
+            self.tuning.admits(VerbId::Kill, *host)
+                && self.like.stack.as_ref().is_none_or(|stack| stack.admits(VerbId::Kill, *host))
         };
         let spared = volume_sharers.iter().copied().find(|host| !may_lose_power(host));
         if spared.is_some() {
@@ -383,20 +385,21 @@ impl<'a> Rota<'a> {
     /// Whether a fault is tried without the file's consent. A user who has chosen faults gets only those.
     fn is_optional(self, verb: &Verb, group: &Group<'_>) -> bool {
         let Some((stack, service)) = self.like.stack.as_ref().zip(group.service) else { return false };
-        let is_possible = verb.name == "failover" || verb.name == "read_only" && service.has_read_only_mode();
+        let is_possible =
+            verb.id() == VerbId::Failover || verb.id() == VerbId::ReadOnly && service.has_read_only_mode();
 
         is_possible
             && service.tries_failover
             && !self.tuning.names_faults()
-            && stack.admits("kill", group.hosts[0])
+            && stack.admits(VerbId::Kill, group.hosts[0])
     }
 
     fn targets(self, situation: &Situation, verb: &Verb, group: &Group<'_>) -> Vec<HostIx> {
         let mut hosts = group.hosts.clone();
-        hosts.retain(|host| self.tuning.admits(verb.name, *host));
+        hosts.retain(|host| self.tuning.admits(verb.id(), *host));
 
         if let Some(stack) = &self.like.stack {
-            hosts.retain(|host| stack.admits(verb.name, *host) || self.is_optional(verb, group));
+            hosts.retain(|host| stack.admits(verb.id(), *host) || self.is_optional(verb, group));
             if situation.course.loses_members() {
                 hosts.retain(|host| stack.checks.iter().all(|check| stack.runs_without(check, &[*host])));
             }
@@ -425,7 +428,7 @@ impl<'a> Rota<'a> {
             Condition::Dependency => is_dependency,
             Condition::HasPeers => {
                 let can_be_cut_off =
-                    |host: &HostIx| stack.is_none_or(|stack| !stack.keeps_links("isolate", *host));
+                    |host: &HostIx| stack.is_none_or(|stack| !stack.keeps_links(VerbId::Isolate, *host));
                 (0..self.like.hosts.len()).map(HostIx).filter(can_be_cut_off).any(|other| *hosts != [other])
             }
             Condition::UsesNetwork => does(Operation::Send) || does(Operation::Answer),
@@ -471,8 +474,8 @@ impl<'a> Rota<'a> {
 
         stack.client_programs().all(|client| {
             let is_allowed = |host: &HostIx| {
-                self.tuning.admits("pause", *host)
-                    && (client.table.get("faults").is_none() || stack.admits("pause", *host))
+                self.tuning.admits(VerbId::Pause, *host)
+                    && (client.table.get("faults").is_none() || stack.admits(VerbId::Pause, *host))
             };
             client.hosts.iter().all(is_allowed)
         })

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use super::ageing::FATES;
 use super::situations::{Course, Situation};
+use crate::model::scenario::VerbId;
 
 /// Without a dependency, a server is under test, and its bugs often need several kinds of fault. Mixed drills then fill a round up to
 /// this length, or to about half of it.
@@ -31,8 +32,11 @@ pub(super) struct Pace {
 impl Pace {
     pub(super) fn new(situation: &Situation, points: usize, strikes_max: u32) -> Self {
         // A power loss can leave many different states on the disk, so one try says little.
-        let tries =
-            if situation.course == Course::Aged && situation.verbs == ["kill"] { FATES.len() } else { 1 };
+        let tries = if situation.course == Course::Aged && situation.verbs == [VerbId::Kill] {
+            FATES.len()
+        } else {
+            1
+        };
         let wanted = (points * tries) as u64;
 
         let turns = wanted.div_ceil(strikes_max.into()).clamp(1, situation.turns_max);

@@ -4,7 +4,7 @@ use firedrill_world::HostIx;
 
 use crate::model::file::Value;
 use crate::model::scenario::stack::Section;
-use crate::model::scenario::{Action, DrillSpec};
+use crate::model::scenario::{Action, DrillSpec, VerbId};
 
 /// What `[config]` and `[config_for]` say about one host.
 pub(super) struct HostSettings<'a> {
@@ -53,7 +53,7 @@ pub(super) fn survives(scenario: &DrillSpec, fault: &str) -> bool {
 
 /// The hosts that may get this action, if it is a severe fault that only some of them claim to survive.
 pub(super) fn sole_survivors(scenario: &DrillSpec, action: &Action) -> Option<Vec<HostIx>> {
-    let fault = if action.is("disk") { action.args.text("state")? } else { action.verb.name };
+    let fault = if action.does(VerbId::Disk) { action.args.text("state")? } else { action.verb.name };
     let hosts = (0..).map(HostIx).zip(HostSettings::of_all(scenario));
     let survivors: Vec<HostIx> =
         hosts.filter(|(_, settings)| settings.survives.contains(&fault)).map(|(host, _)| host).collect();

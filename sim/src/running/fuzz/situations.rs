@@ -5,7 +5,7 @@
 
 use super::draw::Draw;
 use super::test_faults::TestFault;
-use crate::model::scenario::{Action, Value};
+use crate::model::scenario::{Action, Value, VerbId};
 
 /// One kind of trouble, which a drill causes several times.
 pub(super) struct Situation {
@@ -16,7 +16,7 @@ pub(super) struct Situation {
     /// Whether its purpose is to test that callers connect again. That needs no check which notices lost data.
     pub(super) tests_reconnection: bool,
     /// The first of these verbs that the file allows is used.
-    pub(super) verbs: &'static [&'static str],
+    pub(super) verbs: &'static [VerbId],
     /// Adds the values of the verb, other than its target.
     pub(super) values: fn(Action, &mut Draw<'_>) -> Action,
     /// The situation concerns a service that meets all of these.
@@ -201,19 +201,19 @@ const AGED: Situation = Situation {
     course: Course::Aged,
     ..USUAL
 };
-const RESET: Situation = Situation { verbs: &["reset"], strikes: 8, replicas: Replicas::All, ..USUAL };
+const RESET: Situation = Situation { verbs: &[VerbId::Reset], strikes: 8, replicas: Replicas::All, ..USUAL };
 const LOST_MESSAGE: Situation = Situation { strikes_max: 24, turns_max: 2, ..RESET };
 const LASTING: Situation =
     Situation { strikes: 3, length: Length::Sustained, replicas: Replicas::All, ..USUAL };
 const DISK: Situation = Situation {
-    verbs: &["disk"],
+    verbs: &[VerbId::Disk],
     conditions: &[Condition::WritesData],
     replicas: Replicas::Varying,
     course: Course::ThenPowerLoss,
     ..LASTING
 };
 const LOST_MEMBER: Situation =
-    Situation { verbs: &["kill"], conditions: &[Condition::Replicated], strikes: 1, ..USUAL };
+    Situation { verbs: &[VerbId::Kill], conditions: &[Condition::Replicated], strikes: 1, ..USUAL };
 
 /// Stands for each procedure of a file. Their rows follow those of the table.
 pub(super) const PROCEDURE: Situation = Situation { name: "procedure", course: Course::Procedure, ..USUAL };
@@ -223,14 +223,14 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "deploy",
         about: "The program is asked to stop, and is started again.",
-        verbs: &["stop"],
+        verbs: &[VerbId::Stop],
         ..OUTAGE
     },
     Situation {
         name: "crash",
         about: "The program is killed, and its machine stays up.",
         on_turmoil: Some(TestFault::Crash),
-        verbs: &["crash"],
+        verbs: &[VerbId::Crash],
         values: sometimes_only_a_worker,
         ..OUTAGE
     },
@@ -239,20 +239,20 @@ pub(super) const SITUATIONS: &[Situation] = &[
         about: "The machine loses power, and may lose what it has not synced.",
         replicas: Replicas::Machine,
         on_turmoil: Some(TestFault::PowerLoss),
-        verbs: &["kill", "restart"],
+        verbs: &[VerbId::Kill, VerbId::Restart],
         ..OUTAGE
     },
     Situation {
         name: "crash when aged",
         about: "The program is killed in a rare file operation, such as a compaction.",
-        verbs: &["crash"],
+        verbs: &[VerbId::Crash],
         turns_max: 4,
         ..AGED
     },
     Situation {
         name: POWER_LOSS_WHEN_AGED,
         about: "The machine loses power in such an operation.",
-        verbs: &["kill"],
+        verbs: &[VerbId::Kill],
         replicas: Replicas::Machine,
         ..AGED
     },
@@ -260,7 +260,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
         name: "interrupted first start",
         about: "The machine goes down during its first start, and again during the next.",
         on_turmoil: Some(TestFault::Crash),
-        verbs: &["kill", "crash"],
+        verbs: &[VerbId::Kill, VerbId::Crash],
         conditions: &[Condition::HasFirstStart],
         strikes: 1,
         course: Course::FirstStart,
@@ -270,7 +270,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
         name: "long pause",
         about: "The program is suspended for longer than most leases and timeouts last.",
         on_turmoil: Some(TestFault::Pause),
-        verbs: &["pause"],
+        verbs: &[VerbId::Pause],
         concern: Concern::Gaps,
         strikes: 2,
         strikes_max: 3,
@@ -280,7 +280,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "brief stall",
         about: "The program is suspended for about two seconds, between two readings of the clock.",
-        verbs: &["pause"],
+        verbs: &[VerbId::Pause],
         conditions: &[Condition::Tested],
         concern: Concern::Readings,
         strikes_max: 8,
@@ -291,7 +291,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
         name: "long partition",
         about: "The host is cut off for longer than most leases and timeouts last.",
         on_turmoil: Some(TestFault::Partition),
-        verbs: &["isolate", "partition"],
+        verbs: &[VerbId::Isolate, VerbId::Partition],
         conditions: &[Condition::HasPeers, Condition::UsesNetwork],
         concern: Concern::Outline,
         strikes: 2,
@@ -302,7 +302,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
         name: "clock forward",
         about: "The wall clock jumps forward by minutes or by a day.",
         on_turmoil: Some(TestFault::ClockStep),
-        verbs: &["clock_step"],
+        verbs: &[VerbId::ClockStep],
         values: |action, draw| action.with("by", Value::Offset(clock_step_us(draw))),
         ..USUAL
     },
@@ -310,14 +310,14 @@ pub(super) const SITUATIONS: &[Situation] = &[
         name: "clock back",
         about: "The wall clock jumps back by minutes or by a day.",
         on_turmoil: Some(TestFault::ClockStep),
-        verbs: &["clock_step"],
+        verbs: &[VerbId::ClockStep],
         values: |action, draw| action.with("by", Value::Offset(-clock_step_us(draw))),
         ..USUAL
     },
     Situation {
         name: "starved threads",
         about: "Single threads get no processor for up to two seconds.",
-        verbs: &["starve"],
+        verbs: &[VerbId::Starve],
         ..LASTING
     },
     Situation {
@@ -353,7 +353,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
         name: "half-open connection",
         about: "One end drops its connections, and the other end is not told.",
         tests_reconnection: true,
-        verbs: &["half_open"],
+        verbs: &[VerbId::HalfOpen],
         conditions: &[Condition::UsesNetwork],
         replicas: Replicas::One,
         ..USUAL
@@ -363,7 +363,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
         name: "late message",
         about: "Data on one connection is delayed, so that later data overtakes it.",
         on_turmoil: Some(TestFault::Latency),
-        verbs: &["delay_connection"],
+        verbs: &[VerbId::DelayConnection],
         values: |action, draw| action.with("by", draw.span(100, 1)),
         conditions: &[Condition::Tested, Condition::UsesNetwork],
         ..LASTING
@@ -372,7 +372,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
         name: "split message",
         about: "Messages arrive in pieces, so a read returns only part of one.",
         on_turmoil: Some(TestFault::ShortReads),
-        verbs: &["short_reads"],
+        verbs: &[VerbId::ShortReads],
         conditions: &[Condition::Tested, Condition::UsesNetwork],
         ..LASTING
     },
@@ -380,7 +380,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
         name: "truncated message",
         about: "The start of a message arrives, and then its connection is reset.",
         on_turmoil: Some(TestFault::Truncation),
-        verbs: &["reset_mid_message"],
+        verbs: &[VerbId::ResetMidMessage],
         conditions: &[Condition::Tested, Condition::UsesNetwork],
         ..LASTING
     },
@@ -395,7 +395,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
         name: "DNS failure",
         about: "The service restarts while the names of other hosts do not resolve.",
         tests_reconnection: true,
-        verbs: &["dns_failure"],
+        verbs: &[VerbId::DnsFailure],
         conditions: &[Condition::Tested, Condition::Calls],
         strikes: 1,
         course: Course::DuringStart,
@@ -406,7 +406,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
         name: "long outage",
         about: "The dependency is down for longer than most clients retry.",
         tests_reconnection: true,
-        verbs: &["stop", "kill"],
+        verbs: &[VerbId::Stop, VerbId::Kill],
         conditions: &[Condition::Dependency],
         strikes: 1,
         length: Length::Long,
@@ -417,7 +417,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
         name: "long silence",
         about: "The dependency answers nothing for about half an hour.",
         tests_reconnection: true,
-        verbs: &["isolate"],
+        verbs: &[VerbId::Isolate],
         conditions: &[Condition::Dependency, Condition::HasPeers, Condition::IsCalled],
         strikes: 1,
         length: Length::Minutes,
@@ -429,7 +429,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
         name: "outage while idle",
         about: "The dependency restarts while no client sends requests.",
         tests_reconnection: true,
-        verbs: &["stop", "crash", "kill"],
+        verbs: &[VerbId::Stop, VerbId::Crash, VerbId::Kill],
         conditions: &[Condition::Dependency, Condition::HasClientPrograms],
         strikes: 2,
         length: Length::Long,
@@ -452,7 +452,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "failover",
         about: "The dependency moves to a new address, and the old one stays silent.",
-        verbs: &["failover"],
+        verbs: &[VerbId::Failover],
         conditions: &[Condition::Dependency],
         strikes: 2,
         replicas: Replicas::One,
@@ -462,7 +462,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
         name: "read-only period",
         about: "The dependency refuses writes for a while, as a replica does.",
         tests_reconnection: true,
-        verbs: &["read_only"],
+        verbs: &[VerbId::ReadOnly],
         conditions: &[Condition::Dependency],
         strikes: 2,
         ..LASTING
@@ -489,7 +489,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
         name: "failed sync",
         about: "Syncs fail with EIO and drop their pages, and a power loss may follow.",
         on_turmoil: Some(TestFault::FailedSync),
-        verbs: &["fail_sync"],
+        verbs: &[VerbId::FailSync],
         ..DISK
     },
     Situation {
@@ -503,7 +503,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "read error",
         about: "Reads of files fail with EIO.",
-        verbs: &["disk_error"],
+        verbs: &[VerbId::DiskError],
         values: |action, _| action.with("only", "read"),
         conditions: &[Condition::Survives("disk_error")],
         ..DISK
@@ -511,7 +511,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "write error",
         about: "Writes to files fail with EIO.",
-        verbs: &["disk_error"],
+        verbs: &[VerbId::DiskError],
         values: |action, _| action.with("only", "write"),
         conditions: &[Condition::Survives("disk_error")],
         ..DISK
@@ -520,7 +520,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "corrupt file",
         about: "A bit flips in a file that the program has written.",
-        verbs: &["corrupt_file"],
+        verbs: &[VerbId::CorruptFile],
         conditions: &[Condition::Survives("corrupt_file")],
         strikes: 1,
         ..DISK
@@ -528,7 +528,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "truncated file",
         about: "A file that the program has written loses its end.",
-        verbs: &["truncate_file"],
+        verbs: &[VerbId::TruncateFile],
         conditions: &[Condition::Survives("truncate_file")],
         strikes: 1,
         ..DISK

@@ -5,12 +5,15 @@ use std::time::Duration;
 
 use firedrill_world::{HostIx, Seed};
 
-use super::draw::{at, fells, may_give_up, may_lose_quorum};
-use crate::model::scenario::{Action, Dialect, DrillSpec, Start, Step, Target, Trigger, without_steps};
+use super::draw::{at, may_lose_quorum};
+use crate::model::scenario::{
+    Action, Dialect, DrillSpec, Start, Step, Target, Trigger, VerbId, without_steps,
+};
 
 /// Aims the faults that end a program away from the `spared` hosts. Targets become names, so that the drill is still a file.
 pub(crate) fn spare(drill: &mut DrillSpec, spared: &[HostIx], words: &Dialect) {
-    let Some(restart) = words.verb("restart").filter(|_| !drill.is_stack() && drill.ends_after.is_none())
+    let Some(restart) =
+        words.find(VerbId::Restart).filter(|_| !drill.is_stack() && drill.ends_after.is_none())
     else {
         return;
     };
@@ -33,18 +36,19 @@ pub(crate) fn spare(drill: &mut DrillSpec, spared: &[HostIx], words: &Dialect) {
     // A host is `unsure` if nobody knows when it goes down.
     let (mut down, mut unsure) = (BTreeSet::new(), BTreeSet::new());
     let retarget = |step: &mut Step<Trigger>| {
-        let verb = step.action.verb.name;
-        let Some(target) = step.action.args.targets_mut().next().filter(|_| verb == "restart" || fells(verb))
+        let verb = step.action.verb.id();
+        let Some(target) =
+            step.action.args.targets_mut().next().filter(|_| verb == VerbId::Restart || verb.may_take_down())
         else {
             return true;
         };
         let mut struck: Vec<HostIx> = match &*target {
             Target::Hosts(named) => named.iter().copied().filter(|host| others.contains(host)).collect(),
             all if *all == Target::ALL => others.clone(),
-            _ if verb == "restart" => down.union(&unsure).copied().collect(),
+            _ if verb == VerbId::Restart => down.union(&unsure).copied().collect(),
             _ => Vec::new(),
         };
-        if struck.is_empty() && verb != "restart" {
+        if struck.is_empty() && verb != VerbId::Restart {
             let any = rng.between(0, others.len().saturating_sub(1) as u64);
             struck.extend(usize::try_from(any).ok().and_then(|any| others.get(any)));
         }
@@ -55,9 +59,9 @@ pub(crate) fn spare(drill: &mut DrillSpec, spared: &[HostIx], words: &Dialect) {
             trigger.watch_only(*host);
         }
         match (verb, matches!(step.start, Start::At(_))) {
-            ("restart", true) => down.retain(|host| !struck.contains(host)),
-            ("restart", false) => {}
-            ("kill", true) => down.extend(&struck),
+            (VerbId::Restart, true) => down.retain(|host| !struck.contains(host)),
+            (VerbId::Restart, false) => {}
+            (VerbId::Kill, true) => down.extend(&struck),
             _ => unsure.extend(&struck),
         }
         *target = Target::Hosts(struck.clone());
@@ -80,8 +84,8 @@ pub(super) fn may_lack_quorum(drill: &DrillSpec, words: &Dialect) -> bool {
     let needs_all = (words.quorum)(hosts) == hosts;
     let gives_up = |action: &Action| {
         // A host that is still on its way out misses the restart that was drawn for it.
-        let lingers = action.is("stop") || action.is("crash");
-        lingers || may_give_up(action.verb.name) && (needs_all || action.args.text("state") == Some("full"))
+        let lingers = action.does(VerbId::Stop) || action.does(VerbId::Crash);
+        lingers || action.verb.id().may_give_up() && (needs_all || action.args.text("state") == Some("full"))
     };
     may_lose_quorum(drill, words, gives_up)
 }

@@ -4,16 +4,16 @@ use std::time::Duration;
 
 use firedrill_world::{HostIx, Seed};
 
-use super::draw::{Draw, Planned, at, fells};
+use super::draw::{Draw, Planned, at};
 use crate::model::scenario::stack::{Offered, Role, Stack};
 use crate::model::scenario::{
-    ANSWERS, Action, Dialect, DrillSpec, Pattern, Start, Step, Subject, Target, Trigger, Value,
+    ANSWERS, Action, Dialect, DrillSpec, Pattern, Start, Step, Subject, Target, Trigger, Value, VerbId,
 };
 
 /// The commands of the file. A fault may keep them from succeeding.
 pub(super) fn offered(stack: &Stack, words: &Dialect) -> impl Iterator<Item = Action> {
     stack.commands.iter().filter_map(|Offered { command, on }| {
-        let run = Action::new(words.verb("run")?);
+        let run = Action::new(words.find(VerbId::Run)?);
         Some(run.with("on", on.clone()).with("command", &**command).with("may_fail", Value::Truth(true)))
     })
 }
@@ -39,7 +39,9 @@ pub(super) fn commands(
 pub(super) fn aim(drill: &mut DrillSpec, stack: &Stack, words: &Dialect) {
     let mut draw = Draw { rng: Seed::from_u64(drill.seed).fork("stack").rng(), words };
     let shift = draw.host(stack.hosts.len()).0;
-    drill.steps.retain_mut(|step| step.action.is("run") || aim_step(step, stack, shift, &mut draw).is_some());
+    drill.steps.retain_mut(|step| {
+        step.action.does(VerbId::Run) || aim_step(step, stack, shift, &mut draw).is_some()
+    });
 }
 
 /// The same for a variation of a drill.
@@ -52,8 +54,9 @@ pub(crate) fn fit_to_stack(drill: &mut DrillSpec, words: &Dialect) {
 
 /// Whoever went down comes back, so that every check can run.
 pub(super) fn bring_back(drill: &mut DrillSpec, words: &Dialect) {
-    let restart =
-        words.verb("restart").filter(|_| drill.steps.iter().any(|step| fells(step.action.verb.name)));
+    let restart = words
+        .find(VerbId::Restart)
+        .filter(|_| drill.steps.iter().any(|step| step.action.verb.id().may_take_down()));
     let last = drill.time_limit.saturating_sub(Duration::from_millis(1));
     let restart = restart.filter(|_| drill.steps.last().is_none_or(|step| step.start != Start::At(last)));
     drill.steps.extend(restart.map(|restart| at(last, Action::new(restart).with("target", Target::DOWN))));
@@ -65,10 +68,10 @@ fn aim_step(
     shift: usize,
     draw: &mut Draw<'_>,
 ) -> Option<()> {
-    let (verb, all) = (action.verb.name, || (0..stack.hosts.len()).map(HostIx));
+    let (verb, all) = (action.verb.id(), || (0..stack.hosts.len()).map(HostIx));
     let hosts: Vec<HostIx> = all().filter(|host| stack.admits(verb, *host)).collect();
     let roles: Vec<&Role> = stack.roles.iter().filter(|role| role.admits(verb, &hosts)).collect();
-    if all().any(|host| !stack.keeps_links("kill", host) && !stack.admits("clock_step", host)) {
+    if all().any(|host| !stack.keeps_links(VerbId::Kill, host) && !stack.admits(VerbId::ClockStep, host)) {
         action.args.0.remove("wall");
     }
     let mut event = if let Start::AfterEvent(event, _) = start { Some(event) } else { None };
@@ -89,9 +92,9 @@ fn aim_step(
             hosts[(target.hosts().first().map_or(0, |host| host.0) + shift).checked_rem(hosts.len())?];
         if let Target::Hosts(named) = target {
             named.retain(|host| hosts.contains(host));
-            if named.is_empty() || verb == "partition" && named.len() == hosts.len() {
+            if named.is_empty() || verb == VerbId::Partition && named.len() == hosts.len() {
                 *named = vec![instead];
-            } else if is_one && verb != "partition" && draw.one_in(8).is_some() {
+            } else if is_one && verb != VerbId::Partition && draw.one_in(8).is_some() {
                 named.clone_from(&stack.service_of(named[0])?.hosts);
                 named.retain(|host| hosts.contains(host));
             }

@@ -8,7 +8,7 @@ use firedrill_world::HostIx;
 use super::activity::Routine;
 use super::ageing::AgedTurn;
 use super::aimed::{Aim, Episode};
-use super::draw::{GOES_DOWN, GONE_AFTER, at};
+use super::draw::{GONE_AFTER, at};
 use super::rota::Pair;
 use super::settings::HostSettings;
 use super::situations::{Course, Replicas};
@@ -18,7 +18,7 @@ use crate::model::file::Table;
 use crate::model::ordering::OrderByKey;
 use crate::model::record::FirstStart;
 use crate::model::scenario::{
-    Action, Breakpoint, CallFilter, Operation, Start, Step, StepIx, Target, Trigger, Value,
+    Action, Breakpoint, CallFilter, Operation, Start, Step, StepIx, Target, Trigger, Value, VerbId,
 };
 
 const MILLISECOND: Duration = Duration::from_millis(1);
@@ -109,12 +109,12 @@ impl<'a> Aim<'a> {
 
         let mut settings = (0..).map(HostIx).zip(HostSettings::of_all(self.drill));
         let has_own_fate = settings.any(|(host, settings)| hosts.contains(&host) && settings.sets_power_loss);
-        let fate = fate.filter(|_| pair.verb.name == "kill" && !has_own_fate);
+        let fate = fate.filter(|_| pair.verb.id() == VerbId::Kill && !has_own_fate);
 
         let mut strike = Strike::default();
         self.fault(&mut strike, pair, start, Target::Hosts(hosts), GONE_AFTER);
 
-        let restart = strike.0.iter_mut().find(|step| step.action.is("restart"));
+        let restart = strike.0.iter_mut().find(|step| step.action.does(VerbId::Restart));
         if let Some((restart, fate)) = restart.zip(fate) {
             let config = Table::parse(&format!("power_loss = '{fate}'")).expect("this is a table");
             restart.action = restart.action.clone().with("config", Value::Config(config));
@@ -137,13 +137,13 @@ impl<'a> Aim<'a> {
         let action = (pair.situation.values)(Action::new(pair.verb), &mut self.draw);
         strike.add(start, self.aimed_at(action, target), lasts);
 
-        if GOES_DOWN.contains(&pair.verb.name) {
+        if pair.verb.id().takes_down() {
             self.restart(strike, Target::DOWN, lasts);
         }
     }
 
     fn restart(&self, strike: &mut Strike, target: Target, delay: Duration) {
-        let Some(restart) = self.draw.words.verb("restart") else { return };
+        let Some(restart) = self.draw.words.find(VerbId::Restart) else { return };
 
         // To restart a host by name cuts its power.
         let allowed = self.hosts(restart);
@@ -339,7 +339,7 @@ impl<'a> Aim<'a> {
 
         // These pauses only save CPU time, and must not displace the fault itself.
         let has_room = self.tuning.intensity.is_none_or(|most| most >= 3);
-        if let Some(pause) = self.draw.words.verb("pause").filter(|_| has_room) {
+        if let Some(pause) = self.draw.words.find(VerbId::Pause).filter(|_| has_room) {
             let allowed = self.hosts(pause);
             if pair.hosts.iter().all(|host| allowed.contains(host)) {
                 let action = Action::new(pause).with("target", Target::Hosts(pair.hosts.clone()));
@@ -361,14 +361,14 @@ impl<'a> Aim<'a> {
         }
 
         // A program may have given up.
-        if let Some(restart) = self.draw.words.verb("restart") {
+        if let Some(restart) = self.draw.words.find(VerbId::Restart) {
             let action = Action::new(restart).with("target", Target::DOWN);
             strike.add(Start::At(slot.from + slot.lasts + MILLISECOND), action, Duration::ZERO);
         }
     }
 
     fn without_load(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot<'a>) {
-        let Some(pause) = self.draw.words.verb("pause") else { return };
+        let Some(pause) = self.draw.words.find(VerbId::Pause) else { return };
         let clients = self.pausable_clients();
 
         // Shortly before its next request, a client has none outstanding.

@@ -17,7 +17,7 @@ use crate::model::ordering::{Gather, OrderByKey};
 use crate::model::record::{Call, CallerSpan, EventKind, Record, ServiceWork, UsualRequest};
 use crate::model::scenario::stack::Service;
 use crate::model::scenario::{
-    Action, Breakpoint, Dialect, DrillSpec, Operation, RESUMES, Resumes, STAYS_UP, Target,
+    Action, Breakpoint, Dialect, DrillSpec, Operation, RESUMES, Resumes, STAYS_UP, Target, VerbId,
 };
 
 /// How long the programs are watched after their restart.
@@ -123,7 +123,7 @@ impl Survey {
         let may_restart = |host: &HostIx| {
             like.hosts[host.0].from_start
                 && stack.as_ref().map_or(!spared.contains(host), |stack| {
-                    stack.admits("kill", *host) || stack.admits("crash", *host)
+                    stack.admits(VerbId::Kill, *host) || stack.admits(VerbId::Crash, *host)
                 })
         };
         // The recovery of a dependency is not under test, and its start is expensive.
@@ -134,7 +134,7 @@ impl Survey {
             .map(HostIx)
             .filter(|host| may_restart(host) && !is_dependency(host))
             .collect();
-        if let Some(restart) = words.verb("restart").filter(|_| !hosts.is_empty()) {
+        if let Some(restart) = words.find(VerbId::Restart).filter(|_| !hosts.is_empty()) {
             steps.push(at(limit, Action::new(restart).with("target", Target::Hosts(hosts))));
         }
         DrillSpec {
@@ -239,7 +239,7 @@ impl Survey {
 
         let stack = like.stack.as_ref()?;
         let clients: Vec<HostIx> = stack.client_programs().flat_map(|client| client.hosts.clone()).collect();
-        let kill = words.verb("kill").filter(|_| !clients.is_empty());
+        let kill = words.find(VerbId::Kill).filter(|_| !clients.is_empty());
         let end_clients =
             kill.map(|kill| at(all_read_at, Action::new(kill).with("target", Target::Hosts(clients))));
 

@@ -1,6 +1,6 @@
 //! The faults by which [situations](super::situations) come about in a turmoil test, and what a test needs for them.
 
-use crate::model::scenario::{Operation, Verb};
+use crate::model::scenario::{Facility, Operation, VerbId};
 
 /// The fault of a situation in a [turmoil test](super::test_rota).
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -26,46 +26,28 @@ pub(super) enum TestFault {
     DelayedTask,
 }
 
-/// What a host has to use, so that faults can strike inside its work.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Facility {
-    Streams,
-    Files,
-    Barriers,
-}
-
 impl TestFault {
     /// The first of these that the test allows is used.
-    pub(super) const fn verbs(self) -> &'static [&'static str] {
+    pub(super) const fn verbs(self) -> &'static [VerbId] {
         match self {
-            Self::Crash | Self::PowerLoss | Self::EarlyRequest => &["kill"],
-            Self::Pause => &["pause"],
-            Self::Partition => &["partition", "isolate"],
-            Self::ClockStep => &["clock_step"],
-            Self::CutInbound | Self::CutOutbound => &["cut"],
-            Self::Latency | Self::Reordering => &["link"],
-            Self::ShortReads => &["short_reads"],
-            Self::ShortWrites => &["short_writes"],
-            Self::Truncation => &["reset_mid_message"],
-            Self::Reset => &["reset"],
-            Self::Disk => &["disk"],
-            Self::FailedSync => &["fail_sync"],
-            Self::DelayedTask => &["delay_task"],
+            Self::Crash | Self::PowerLoss | Self::EarlyRequest => &[VerbId::Kill],
+            Self::Pause => &[VerbId::Pause],
+            Self::Partition => &[VerbId::Partition, VerbId::Isolate],
+            Self::ClockStep => &[VerbId::ClockStep],
+            Self::CutInbound | Self::CutOutbound => &[VerbId::Cut],
+            Self::Latency | Self::Reordering => &[VerbId::Link],
+            Self::ShortReads => &[VerbId::ShortReads],
+            Self::ShortWrites => &[VerbId::ShortWrites],
+            Self::Truncation => &[VerbId::ResetMidMessage],
+            Self::Reset => &[VerbId::Reset],
+            Self::Disk => &[VerbId::Disk],
+            Self::FailedSync => &[VerbId::FailSync],
+            Self::DelayedTask => &[VerbId::DelayTask],
         }
     }
 }
 
 impl Facility {
-    /// The one without which a verb has no effect.
-    pub(super) fn of(verb: &Verb) -> Option<Self> {
-        match verb.name {
-            "reset" | "short_reads" | "short_writes" | "reset_mid_message" => Some(Self::Streams),
-            "disk" | "fail_sync" => Some(Self::Files),
-            "delay_task" => Some(Self::Barriers),
-            _ => None,
-        }
-    }
-
     pub(super) const fn is_used_by(self, operation: Operation) -> bool {
         match self {
             Self::Streams => matches!(operation, Operation::Connect),

@@ -10,9 +10,8 @@ use std::time::Duration;
 use firedrill_world::HostIx;
 
 use super::draw::Draw;
-use super::test_faults::Facility;
 use crate::model::record::Call;
-use crate::model::scenario::{Breakpoint, CallFilter, Operation, file_kind};
+use crate::model::scenario::{Breakpoint, CallFilter, Facility, Operation, file_kind};
 
 /// File names with words that vary, such as random letters, would give a point for each file.
 const POINTS_MAX: usize = 64;

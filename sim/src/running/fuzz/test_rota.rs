@@ -5,10 +5,9 @@ use firedrill_world::HostIx;
 use super::rota::Pair;
 use super::schedule::{Pace, Schedule};
 use super::situations::{Course, SITUATIONS, Situation};
-use super::test_faults::{Facility, TestFault};
+use super::test_faults::TestFault;
 use super::test_points::{TestPoints, TestWork};
-use super::timed::acts_on_hosts;
-use crate::model::scenario::{Dialect, DrillSpec, Operation, VERBS, Verb};
+use crate::model::scenario::{Dialect, DrillSpec, Facility, Operation, VERBS, Verb, VerbId};
 
 /// The most drills of a round that go through the points of one pair. A power loss finds most, since it also loses data.
 const POWER_LOSS_TURNS_MAX: usize = 24;
@@ -72,19 +71,21 @@ impl TestRota<'_> {
         service: &str,
         replicas: &[HostIx],
     ) -> Option<(Pair, TestPoints)> {
-        let find = |name: &str| self.verbs.iter().copied().find(|verb| verb.name == name);
-        let allowed = fault.verbs().iter().find_map(|name| find(name));
-        let pause = VERBS.iter().find(|verb| verb.name == "pause").filter(|_| fault == TestFault::Pause);
-        let verb = allowed.or_else(|| self.words.verb(fault.verbs()[0])).or(pause)?;
+        let find = |id: VerbId| self.verbs.iter().copied().find(|verb| verb.id() == id);
+        let allowed = fault.verbs().iter().find_map(|id| find(*id));
+        let pause =
+            VERBS.iter().find(|verb| verb.id() == VerbId::Pause).filter(|_| fault == TestFault::Pause);
+        let verb = allowed.or_else(|| self.words.find(fault.verbs()[0])).or(pause)?;
 
         let mut hosts = replicas.to_vec();
-        hosts.retain(|host| !acts_on_hosts(verb) || self.targets.contains(host));
+        hosts.retain(|host| !verb.id().harms_host() || self.targets.contains(host));
         hosts.retain(|host| self.like.fuzz.targets.as_ref().is_none_or(|targets| targets.contains(host)));
 
         let is_ruled_out = allowed.is_none()
             || hosts.is_empty()
-            || fault == TestFault::EarlyRequest && find("hold").is_none();
-        let lacking = Facility::of(verb).filter(|facility| self.work.users(*facility, &hosts).is_empty());
+            || fault == TestFault::EarlyRequest && find(VerbId::Hold).is_none();
+        let lacking =
+            verb.id().properties().needs.filter(|facility| self.work.users(*facility, &hosts).is_empty());
         let obstacle = if fault == TestFault::Pause {
             Some("turmoil cannot pause a host; `firedrill_host::Sim` can")
         } else if is_ruled_out {

@@ -6,10 +6,10 @@ use super::aims::{Aims, Begins, Fault, POWER_LOSS, RECOVERY_MS, SPLIT_MS, role, 
 use super::draw::Draw;
 use super::rota::Pair;
 use super::situations::{Course, Length};
-use super::test_faults::{Facility, TestFault};
+use super::test_faults::TestFault;
 use super::test_points::PointAim;
-use super::timed::{Timed, acts_on_hosts, millis};
-use crate::model::scenario::{Action, Breakpoint, CallFilter, Operation, Target, Value};
+use super::timed::{Timed, millis};
+use crate::model::scenario::{Action, Breakpoint, CallFilter, Facility, Operation, Target, Value, VerbId};
 
 /// A test is short, and the retries of its clients are often limited.
 const STRIKES_MAX: u64 = 4;
@@ -55,14 +55,14 @@ impl Aims {
             ..Fault::timed(point.at_ms, lasts_ms, action.clone())
         };
         let mut faults = vec![first];
-        if pair.verb.name != "kill" || timed.intensity.is_some_and(|most| most <= 1) {
+        if pair.verb.id() != VerbId::Kill || timed.intensity.is_some_and(|most| most <= 1) {
             return faults;
         }
 
         // A crash between two parts of a write ends the stream inside a message, without an error.
         if kind == TestFault::Crash
             && matches!(operation, Operation::Answer | Operation::Send)
-            && let Some(short_writes) = timed.verb("short_writes").filter(|_| timed.intensity.is_none())
+            && let Some(short_writes) = timed.find(VerbId::ShortWrites).filter(|_| timed.intensity.is_none())
             && draw.one_in(2).is_some()
         {
             let short_writes = Action::new(short_writes).with("target", Target::Hosts(pair.hosts.clone()));
@@ -159,17 +159,20 @@ impl Aims {
 
         if pair.situation.on_turmoil == Some(TestFault::EarlyRequest) {
             let held_ms = strike.lasts_ms + draw.one_of(&EARLY_REQUEST_MS);
-            faults.extend(timed.verb("hold").map(|hold| Fault::timed(strike.at_ms, held_ms, inbound(hold))));
+            faults.extend(
+                timed.find(VerbId::Hold).map(|hold| Fault::timed(strike.at_ms, held_ms, inbound(hold))),
+            );
 
             // A request follows its connection by one latency, which may be longer than the recovery.
             let least = timed.like.net.latency_min;
-            let quick =
-                timed.verb("link").map(|link| inbound(link).with("latency", Value::Range(least, least)));
+            let quick = timed
+                .find(VerbId::Link)
+                .map(|link| inbound(link).with("latency", Value::Range(least, least)));
             faults.extend(quick.map(|quick| Fault::timed(end_ms, RECOVERY_MS, quick)));
         }
 
         if pair.situation.course == Course::ThenPowerLoss
-            && let Some(kill) = timed.verb("kill")
+            && let Some(kill) = timed.find(VerbId::Kill)
         {
             let is_power_loss = self.loses_power.then_some(Value::Truth(true));
             let kill = Action::new(kill).with("target", victim).with_some(POWER_LOSS, is_power_loss);
@@ -208,7 +211,7 @@ impl Aims {
         // Any server may have a role, and the result has to count for this service.
         let role = if pair.hosts == self.servers(timed) { role(draw) } else { None };
         let victim = match (draw.between((1, 6)), role) {
-            (1, _) if acts_on_hosts(pair.verb) => Target::Hosts(pair.hosts.clone()),
+            (1, _) if pair.verb.id().harms_host() => Target::Hosts(pair.hosts.clone()),
             (2..=4, Some(role)) => role,
             _ => Target::Hosts(vec![host]),
         };
@@ -230,7 +233,7 @@ impl Aims {
             TestFault::Crash | TestFault::Reset => action.with("target", victim),
             TestFault::PowerLoss => action.with("target", victim).with(POWER_LOSS, Value::Truth(true)),
             TestFault::ClockStep => (pair.situation.values)(action, draw).with("target", victim),
-            TestFault::Partition if action.is("isolate") => action.with("target", victim),
+            TestFault::Partition if action.does(VerbId::Isolate) => action.with("target", victim),
             TestFault::Partition => {
                 // A server that is cut off together with a client can give stale answers.
                 let clients = if pair.hosts.len() > 1 { some_of(&self.clients, draw) } else { Vec::new() };

@@ -6,10 +6,9 @@ use std::time::Duration;
 
 use firedrill_world::{HostIx, Passage, Seed};
 
-use super::draw::{Draw, Planned, fells, in_order, is_drawn};
-use super::test_faults::Facility;
+use super::draw::{Draw, Planned, in_order, is_drawn};
 use super::test_points::TestWork;
-use crate::model::scenario::{Action, Dialect, DrillSpec, Step, Target, Trigger, Verb};
+use crate::model::scenario::{Action, Dialect, DrillSpec, Facility, Step, Target, Trigger, Verb, VerbId};
 
 /// Fewest and most faults, not counting restarts.
 const FAULTS: (u64, u64) = (1, 4);
@@ -40,14 +39,14 @@ pub(crate) struct Timed {
 impl Timed {
     /// The verbs that have something to act on.
     pub(crate) fn possible(words: &Dialect, hosts: usize, targets: usize) -> Vec<&'static Verb> {
-        let has_object = |verb: &Verb| if acts_on_hosts(verb) { targets > 0 } else { hosts > 1 };
+        let has_object = |verb: &Verb| if verb.id().harms_host() { targets > 0 } else { hosts > 1 };
         words.verbs.iter().copied().filter(|verb| is_drawn(verb, words) && has_object(verb)).collect()
     }
 
     /// Leaves out the verbs that need what no host uses. Only a drill that `aims` can wait for a barrier.
     pub(crate) fn without_idle_verbs(mut self, aims: bool) -> Self {
         let has_effect = |verb: &&Verb| {
-            let is_possible = aims || Facility::of(verb) != Some(Facility::Barriers);
+            let is_possible = aims || verb.id().properties().needs != Some(Facility::Barriers);
             is_possible && self.users(verb).is_none_or(|users| !users.is_empty())
         };
         self.verbs = self.verbs.iter().copied().filter(has_effect).collect();
@@ -56,23 +55,23 @@ impl Timed {
 
     /// The hosts on which a verb can have an effect, if it needs a facility.
     pub(super) fn users(&self, verb: &Verb) -> Option<Vec<HostIx>> {
-        let facility = Facility::of(verb)?;
+        let facility = verb.id().properties().needs?;
         let all: Vec<HostIx> = (0..self.like.hosts.len()).map(HostIx).collect();
-        Some(self.work.users(facility, if acts_on_hosts(verb) { &self.targets } else { &all }))
+        Some(self.work.users(facility, if verb.id().harms_host() { &self.targets } else { &all }))
     }
 
     pub(crate) fn draw(&self, seed: u64) -> DrillSpec {
         let mut draw = Draw { rng: Seed::from_u64(seed).fork("fuzz").rng(), words: &self.words };
         let (mut planned, mut delay_ms): (Vec<Planned>, _) = (Vec::new(), 0);
         for _ in 0..self.count(&mut draw) {
-            let kill = self.verb("kill");
+            let kill = self.find(VerbId::Kill);
             let verb = kill.filter(|_| draw.one_in(4).is_some()).unwrap_or_else(|| draw.one_of(&self.verbs));
             let (packet, at_ms) = self.moment(delay_ms, &mut draw);
             let (at_ms, lasts_ms) = self.fit(at_ms, millis(draw.span(10, 2)));
             delay_ms += lasts_ms;
             let action = draw.action(verb, self.like.hosts.len());
             let action = self.aim(action, packet, &mut draw);
-            if let Some(restart) = self.words.verb("restart").filter(|_| fells(verb.name)) {
+            if let Some(restart) = self.words.find(VerbId::Restart).filter(|_| verb.id().may_take_down()) {
                 let target = Target::Hosts(action.args.hosts("target").to_vec());
                 planned.push((at_ms + lasts_ms + 1, None, Action::new(restart).with("target", target)));
             }
@@ -82,8 +81,8 @@ impl Timed {
         self.drill(seed, in_order(planned), end_ms.unwrap_or(0))
     }
 
-    pub(super) fn verb(&self, name: &str) -> Option<&'static Verb> {
-        self.verbs.iter().copied().find(|verb| verb.name == name)
+    pub(super) fn find(&self, id: VerbId) -> Option<&'static Verb> {
+        self.verbs.iter().copied().find(|verb| verb.id() == id)
     }
 
     /// The number of faults in a drill.
@@ -136,7 +135,7 @@ impl Timed {
         if let Some(users) = self.users(action.verb) {
             return action.with("target", one(draw.one_of(&users)));
         }
-        if acts_on_hosts(action.verb) {
+        if action.verb.id().harms_host() {
             let end = packet.map(|packet| draw.one_of(&[packet.from, packet.to]));
             let target = match end.filter(|end| self.targets.contains(end)) {
                 _ if draw.one_in(6).is_some() => Target::Hosts(self.targets.clone()),
@@ -150,13 +149,6 @@ impl Timed {
             None => action,
         }
     }
-}
-
-/// Whether a verb harms a process or its machine. Clients and spared hosts get only the other verbs.
-pub(super) fn acts_on_hosts(verb: &Verb) -> bool {
-    let is_harmless =
-        verb.name == "isolate" || matches!(Facility::of(verb), Some(Facility::Streams | Facility::Barriers));
-    !is_harmless && verb.keys.iter().any(|key| key.name == "target")
 }
 
 pub(super) fn millis(duration: Duration) -> u64 {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use firedrill::drill::{Token, Trace};
 use firedrill::record::EventKind;
-use firedrill::scenario::{Action, DrillSpec, Start, Step, StepIx, Target, Trigger};
+use firedrill::scenario::{Action, DrillSpec, Start, Step, StepIx, Target, Trigger, VerbId};
 use firedrill::system::CallWatch;
 use firedrill_world::{HostIx, Instant};
 
@@ -148,18 +148,18 @@ impl Cluster<'_> {
     /// Begins a fault of one of this package's own verbs.
     pub(super) fn begin_own_fault(&mut self, action: &Action, token: Token) -> Vec<Trace> {
         let hosts = action.args.hosts("target").iter().copied();
-        let ailment = match action.verb.name {
-            "reset" => return hosts.map(|host| Trace::Acted(self.inside.io.reset(host))).collect(),
-            "short_reads" => Ailment::ShortReads,
-            "short_writes" => Ailment::ShortWrites,
-            "reset_mid_message" => Ailment::ResetsMidMessage,
-            "fail_sync" => Ailment::FailsSyncs,
-            "delay_task" => {
+        let ailment = match action.verb.id() {
+            VerbId::Reset => return hosts.map(|host| Trace::Acted(self.inside.io.reset(host))).collect(),
+            VerbId::ShortReads => Ailment::ShortReads,
+            VerbId::ShortWrites => Ailment::ShortWrites,
+            VerbId::ResetMidMessage => Ailment::ResetsMidMessage,
+            VerbId::FailSync => Ailment::FailsSyncs,
+            VerbId::DelayTask => {
                 let until_overtaken = action.args.truth(UNTIL_OVERTAKEN.name);
                 let delay = |host| Trace::Acted(self.inside.suspensions.delay(host, token, until_overtaken));
                 return hosts.map(delay).collect();
             }
-            other => unreachable!("{other} is not in the table"),
+            _ => unreachable!("{} is not in the table", action.verb.name),
         };
 
         let fault = self.network.shared.faults.add();

@@ -2,7 +2,7 @@
 
 use firedrill::drill::{Agenda, Hosts, Levers, Place, Run, Task, Token, Trace};
 use firedrill::record::EventKind;
-use firedrill::scenario::{Action, Fact, NO_PANIC, Pattern, StepIx, Target};
+use firedrill::scenario::{Action, Fact, NO_PANIC, Pattern, StepIx, Target, VerbId};
 use firedrill_world::{Fault, FaultId, HostIx, HostState, Instant, Rng, Seed};
 
 use super::{Cluster, Life, NoFacts};
@@ -74,8 +74,7 @@ impl Cluster<'_> {
     /// Asks the test who has the roles that an action names.
     fn find_holders(&mut self, action: &Action) {
         let running: Vec<HostIx> = self.those(false, Life::Runs).collect();
-        let spares =
-            ["kill", "restart", "clock_step", "clock_rate", "disk", "fail_sync"].contains(&action.verb.name);
+        let spares = action.verb.id().harms_host();
         self.holders.clear();
 
         for index in 0..self.context.roles.len() {
@@ -157,7 +156,7 @@ impl Levers for Cluster<'_> {
             }
         }
 
-        let acts_on_processes = action.is("kill") || action.is("restart");
+        let acts_on_processes = action.does(VerbId::Kill) || action.does(VerbId::Restart);
         // One that never ran is none that a symbol could mean: so clients are spared, and a host that has ended is not "down".
         let state = |(index, (host, life)): (usize, (&Host, &Life))| match life {
             _ if acts_on_processes && host.is_client => (HostState::Down, false),

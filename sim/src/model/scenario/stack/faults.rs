@@ -1,19 +1,7 @@
 //! `faults`: what random drills may do to a part of a stack.
 
 use crate::model::file::{Entry, Kind, Problems, suggestion, texts};
-
-/// The kinds of fault, each with its verbs.
-const KINDS: [(&str, &str); 6] = [
-    (
-        "network",
-        "partition isolate cut hold link corrupt_frames replay_frames reset reset_mid_message half_open delay_connection short_reads short_writes dns_failure",
-    ),
-    ("power", "kill restart"),
-    ("process", "crash stop pause starve delay_task"),
-    ("disk", "disk fail_sync disk_error corrupt_file truncate_file"),
-    ("clock", "clock_step clock_rate clock_freeze"),
-    ("failover", "failover read_only"),
-];
+use crate::model::scenario::{FaultKind, VerbId};
 
 /// A verb that injects a fault.
 #[derive(Debug, Clone, Copy)]
@@ -27,9 +15,11 @@ pub struct FaultVerb {
 impl FaultVerb {
     /// The fault of this name, if it is one of the testbed's.
     pub fn common(verb: &str) -> Option<Self> {
-        KINDS.iter().find_map(|(kind, verbs)| {
-            verbs.split(' ').find(|name| *name == verb).map(|name| Self { name, kind: Some(kind) })
-        })
+        Self::of(VerbId::of(verb))
+    }
+
+    pub(crate) fn of(verb: VerbId) -> Option<Self> {
+        verb.properties().kind.map(|kind| Self { name: verb.name(), kind: Some(kind.name()) })
     }
 
     pub(crate) fn is_called(self, name: &str) -> bool {
@@ -43,7 +33,7 @@ pub struct Faults(Vec<String>);
 
 impl Faults {
     pub(super) fn all() -> Self {
-        Self(KINDS.iter().map(|(kind, _)| (*kind).to_owned()).collect())
+        Self(FaultKind::ALL.map(|kind| kind.name().to_owned()).into())
     }
 
     /// The kinds and verbs of `--faults`. They are checked against the back end later.
@@ -53,12 +43,19 @@ impl Faults {
 
     /// The names of all kinds, and of their verbs.
     pub(crate) fn known() -> impl Iterator<Item = &'static str> {
-        KINDS.iter().map(|(kind, _)| *kind).chain(KINDS.iter().flat_map(|(_, verbs)| verbs.split(' ')))
+        FaultKind::ALL.map(FaultKind::name).into_iter().chain(Self::verbs().map(VerbId::name))
+    }
+
+    /// The verbs of all kinds.
+    pub(crate) fn verbs() -> impl Iterator<Item = VerbId> {
+        VerbId::ALL.iter().copied().filter(|verb| verb.is_fault())
     }
 
     /// Those that neither end a program nor give it a reason to give up.
     pub(super) fn survivable() -> Self {
-        Self(["network", "clock", "pause", "starve"].map(str::to_owned).into())
+        let kinds = [FaultKind::Network, FaultKind::Clock].map(FaultKind::name);
+        let verbs = [VerbId::Pause, VerbId::Starve].map(VerbId::name);
+        Self(kinds.into_iter().chain(verbs).map(str::to_owned).collect())
     }
 
     pub(crate) fn read(entry: &Entry, problems: &mut Problems) -> Self {
@@ -68,8 +65,10 @@ impl Faults {
     /// The same for a back end that has faults of its own.
     pub(crate) fn read_with(entry: &Entry, own: &[FaultVerb], problems: &mut Problems) -> Self {
         let names = texts(entry, Kind::TEXTS, false, problems).unwrap_or_default();
-        let known =
-            || Self::known().chain(own.iter().map(|fault| fault.name).filter(|name| !Self::is_fault(name)));
+        let known = || {
+            Self::known()
+                .chain(own.iter().map(|fault| fault.name).filter(|name| !VerbId::of(name).is_fault()))
+        };
         for (name, span) in names
             .iter()
             .filter(|(name, _)| known().all(|known| known != name.strip_prefix('-').unwrap_or(name)))
@@ -86,14 +85,9 @@ impl Faults {
         self.0.iter().map(String::as_str)
     }
 
-    /// Whether a verb is of one of the kinds.
-    pub(crate) fn is_fault(verb: &str) -> bool {
-        !Self::default().has(verb)
-    }
-
     /// Whether a verb is among them. One that only ends a fault always is.
-    pub(crate) fn has(&self, verb: &str) -> bool {
-        FaultVerb::common(verb).is_none_or(|fault| self.selects(fault))
+    pub(crate) fn has(&self, verb: VerbId) -> bool {
+        FaultVerb::of(verb).is_none_or(|fault| self.selects(fault))
     }
 
     pub(crate) fn selects(&self, fault: FaultVerb) -> bool {

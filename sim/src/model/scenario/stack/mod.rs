@@ -31,6 +31,7 @@ pub use super::compose::{Composed, Condition, VolumeCopy, canonical_source};
 use super::words::InvariantRow;
 use super::workload::Workload;
 use crate::model::file::{Entry, Node, Span, Table, Value};
+use crate::model::scenario::VerbId;
 
 /// Begins a target that means one replica of a service: `any web`.
 pub(crate) const ANY_OF: &str = "any ";
@@ -131,11 +132,6 @@ pub struct Service {
 }
 
 impl Service {
-    /// Whether random drills use this verb only with `failover = true`.
-    pub(crate) fn is_opt_in(verb: &str) -> bool {
-        matches!(verb, "failover" | "read_only")
-    }
-
     /// Whether the file sets `start_within`.
     pub fn has_start_within(&self) -> bool {
         self.table.get("start_within").is_some()
@@ -184,7 +180,7 @@ pub enum RoleProbe {
 
 impl Role {
     /// Whether it may have a fault that these hosts may have.
-    pub(crate) fn admits(&self, verb: &str, hosts: &[HostIx]) -> bool {
+    pub(crate) fn admits(&self, verb: VerbId, hosts: &[HostIx]) -> bool {
         match &self.faults {
             Some(faults) => faults.has(verb),
             None => self.hosts.iter().all(|host| hosts.contains(host)),
@@ -291,18 +287,18 @@ impl Stack {
     }
 
     /// Whether a draw may choose this host for this verb.
-    pub(crate) fn admits(&self, verb: &str, host: HostIx) -> bool {
-        if verb == "run" {
+    pub(crate) fn admits(&self, verb: VerbId, host: HostIx) -> bool {
+        if verb == VerbId::Run {
             return self.service_of(host).is_some_and(|service| service.section == Section::Service);
         }
 
         let Some((_, faults)) = self.hosts.get(host.0) else { return false };
-        if Service::is_opt_in(verb) {
+        if verb.is_opt_in() {
             let is_excepted =
-                faults.names().any(|name| name == "-failover" || name.strip_prefix('-') == Some(verb));
+                faults.names().any(|name| name == "-failover" || name.strip_prefix('-') == Some(verb.name()));
             return !is_excepted
                 && self.service_of(host).is_some_and(|service| {
-                    service.fails_over && (verb == "failover" || service.has_read_only_mode())
+                    service.fails_over && (verb == VerbId::Failover || service.has_read_only_mode())
                 });
         }
         faults.has(verb)
@@ -311,7 +307,7 @@ impl Stack {
     /// Whether a draw may end the program of this host.
     #[doc(hidden)]
     pub fn may_lose_memory(&self, host: HostIx) -> bool {
-        ["stop", "crash", "kill"].iter().any(|verb| self.admits(verb, host))
+        Faults::verbs().any(|verb| verb.takes_down() && self.admits(verb, host))
     }
 
     /// The clients that run a program or are built in, and are not only a place for checks.
@@ -341,7 +337,7 @@ impl Stack {
     }
 
     /// Whether a host keeps its links unless a step names it.
-    pub(crate) fn keeps_links(&self, verb: &str, host: HostIx) -> bool {
+    pub(crate) fn keeps_links(&self, verb: VerbId, host: HostIx) -> bool {
         self.service_of(host).is_some_and(|service| service.section != Section::Service)
             && !self.admits(verb, host)
     }

@@ -12,7 +12,7 @@ use crate::model::file::{
     Entry, Fields, Kind, Problems, Span, Table, Value, entry_table, id, suggestion, texts, wrong,
 };
 use crate::model::ordering::OrderByKey;
-use crate::model::scenario::{HOSTS_MAX, SYMBOLS, Target, compose};
+use crate::model::scenario::{HOSTS_MAX, SYMBOLS, Target, VerbId, compose};
 
 const CHECK_EVERY: Duration = Duration::from_secs(1);
 const PROCEDURE_TIMEOUT: Duration = Duration::from_secs(5 * 60);
@@ -267,7 +267,7 @@ impl Stack {
         }
         if let Some(entry) = table.get(FAULTS.name)
             && !service.fails_over
-            && self.hosts[hosts[0].0].1.names().any(Service::is_opt_in)
+            && self.hosts[hosts[0].0].1.names().any(|name| VerbId::of(name).is_opt_in())
         {
             problems
                 .add(

@@ -11,7 +11,7 @@ use crate::model::record::{BrokenRule, NoteKind};
 use crate::model::scenario::stack::Section;
 use crate::model::scenario::{
     ANSWERS_CLIENTS, CONVERGES, Claim, ClientLoad, DrillSpec, Fact, LINEARIZABLE, NO_PANIC, STAYS_UP,
-    TIME_GOES_ON, Window, shared_boot,
+    TIME_GOES_ON, VerbId, Window, shared_boot,
 };
 use crate::model::verdict::Cause;
 use crate::running::orchestrator::NodeReport;
@@ -167,7 +167,7 @@ impl<S: System> Simulated<'_, S> {
         let has_program =
             clients().any(|client| client.table.get("program").or(client.table.get("image")).is_some());
 
-        let has_command = self.scenario.steps.iter().any(|step| step.action.is("run"));
+        let has_command = self.scenario.steps.iter().any(|step| step.action.does(VerbId::Run));
         let has_checks =
             !stack.checks.is_empty() || !self.scenario.expects.is_empty() || self.traffic.is_some();
         if clients().next().is_some() && !(has_program || has_command || has_checks) {

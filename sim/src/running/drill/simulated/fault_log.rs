@@ -3,13 +3,10 @@
 use firedrill_world::Instant;
 
 use super::Simulated;
-use crate::model::scenario::{Action, StepIx};
+use crate::model::scenario::{Action, StepIx, VerbId};
 use crate::running::drill::levers::Levers as _;
 use crate::running::orchestrator::InjectedFault;
 use crate::running::system::System;
-
-/// The verbs whose effect lasts until their host starts again.
-const OUTAGES: [&str; 3] = ["kill", "crash", "stop"];
 
 #[derive(Debug, Default)]
 pub(super) struct FaultLog(Vec<Logged>);
@@ -35,7 +32,7 @@ impl FaultLog {
 
     pub(super) fn end_outage(&mut self, host: &str, now: Instant) {
         self.close(now, |Logged { fault, .. }| {
-            OUTAGES.contains(&fault.verb) && fault.hosts.iter().any(|name| name == host)
+            VerbId::of(fault.verb).takes_down() && fault.hosts.iter().any(|name| name == host)
         });
     }
 }
@@ -48,15 +45,15 @@ impl<S: System> Simulated<'_, S> {
         self.orchestrator.iter_mut().for_each(|orchestrator| orchestrator.begin_faults());
 
         // A restart is a repair for a host that is down, and cuts the power of any other.
-        let is_restart = action.is("restart");
+        let is_restart = action.does(VerbId::Restart);
         let struck = action.args.named().filter(|host| !is_restart || self.sim.machine(*host).is_some());
         let hosts: Vec<String> = struck.map(|host| self.scenario.name_of(host).to_owned()).collect();
         if is_restart && hosts.is_empty() {
             return;
         }
 
-        let verb = if is_restart { "kill" } else { action.verb.name };
-        let is_over = !action.verb.lasts() && !OUTAGES.contains(&verb);
+        let verb = if is_restart { VerbId::Kill.name() } else { action.verb.name };
+        let is_over = !action.verb.lasts() && !VerbId::of(verb).takes_down();
         let fault = InjectedFault { verb, hosts, at: self.now(), until: self.now() };
         self.fault_log.0.push(Logged { step, fault, is_over });
     }

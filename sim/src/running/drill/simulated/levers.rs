@@ -4,7 +4,7 @@ use firedrill_world::{Fault, FaultId, HostIx, HostState, Instant, Rng};
 
 use super::{Simulated, Turn};
 use crate::model::record::EventKind;
-use crate::model::scenario::{Action, Breakpoint, Fact, Pattern, StepIx};
+use crate::model::scenario::{Action, Breakpoint, Fact, Pattern, StepIx, VerbId};
 use crate::running::drill::agenda::Agenda;
 use crate::running::drill::events::Events;
 use crate::running::drill::levers::{Levers, Run, Trace};
@@ -68,7 +68,7 @@ impl<S: System> Levers for Simulated<'_, S> {
     fn settle(&self, action: &Action, rng: &mut Rng) -> Action {
         // A machine whose program has ended can still lose power. Like a paused one, it is not drawn for `any`.
         let state = |host| {
-            if action.is("kill") && self.sim.is_vacant(host) {
+            if action.does(VerbId::Kill) && self.sim.is_vacant(host) {
                 HostState::Paused
             } else {
                 self.sim.state(host)
@@ -92,7 +92,7 @@ impl<S: System> Levers for Simulated<'_, S> {
     }
 
     fn spares(&self, action: &Action, host: HostIx) -> bool {
-        self.scenario.is_stack() && !self.settings.stack.admits(action.verb.name, host)
+        self.scenario.is_stack() && !self.settings.stack.admits(action.verb.id(), host)
     }
 
     fn only_reveals(&self, action: &Action) -> bool {
@@ -102,7 +102,7 @@ impl<S: System> Levers for Simulated<'_, S> {
     }
 
     fn spares_links(&self, action: &Action, host: HostIx) -> bool {
-        self.settings.stack.keeps_links(action.verb.name, host)
+        self.settings.stack.keeps_links(action.verb.id(), host)
     }
 
     fn fires(
@@ -121,7 +121,7 @@ impl<S: System> Levers for Simulated<'_, S> {
         self.await_stopping(step);
         self.reset_restart_backoff();
         self.begin_silence(step);
-        if crate::model::scenario::stack::Faults::is_fault(action.verb.name) {
+        if action.verb.id().is_fault() {
             self.first_fault = self.first_fault.or(Some(self.now()));
             self.log_fault(step, action);
         }
@@ -162,7 +162,7 @@ impl<S: System> Levers for Simulated<'_, S> {
         if self.hold.is_reached {
             return Vec::new();
         }
-        if action.is("failover") && S::linux().is_some() {
+        if action.does(VerbId::Failover) && S::linux().is_some() {
             return action.args.named().map(|host| self.fail_over(host, agenda)).collect();
         }
 

@@ -8,7 +8,6 @@ use firedrill_world::{HostIx, Instant};
 use super::Simulated;
 use crate::model::record::{ClientWork, Firing};
 use crate::model::scenario::Target;
-use crate::model::scenario::stack::{FaultVerb, Faults};
 use crate::running::drill::levers::Levers;
 use crate::running::system::System;
 
@@ -37,12 +36,6 @@ impl Requests {
     pub(super) fn end_drill(&mut self, finished: &BTreeSet<HostIx>) {
         self.was_waiting = !self.waiting.is_subset(finished);
     }
-}
-
-/// Whether a fault can take away what was acknowledged before it.
-fn endangers_data(verb: &str) -> bool {
-    ["crash", "stop", "failover", "corrupt_file", "truncate_file"].contains(&verb)
-        || FaultVerb::common(verb).is_some_and(|fault| fault.is_called("power"))
 }
 
 /// When a fault had an effect.
@@ -85,7 +78,7 @@ impl<S: System> Simulated<'_, S> {
         for Firing { step, at, .. } in firings.iter().filter(|firing| firing.acted) {
             let step = &self.scenario.steps[step.0];
             let verb = step.action.verb;
-            if !Faults::is_fault(verb.name) {
+            if !verb.id().is_fault() {
                 continue;
             }
 
@@ -95,7 +88,7 @@ impl<S: System> Simulated<'_, S> {
                 over_at: until.unwrap_or(if verb.lasts() { end } else { *at }),
                 affects_until: until.unwrap_or(end),
                 is_repair: step.action.args.targets().any(|target| *target == Target::DOWN),
-                endangers_data: endangers_data(verb.name),
+                endangers_data: verb.id().properties().endangers_data,
             });
         }
         spans

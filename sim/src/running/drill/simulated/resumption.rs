@@ -13,7 +13,7 @@ use super::Simulated;
 use super::exchanges::{Failure, Kind, Symptom};
 use crate::model::record::{BrokenRule, EventKind};
 use crate::model::scenario::stack::{Section, Service};
-use crate::model::scenario::{BYTES, Listener, RESUMES, Resumes};
+use crate::model::scenario::{BYTES, Listener, RESUMES, Resumes, VerbId};
 use crate::model::text::say::time;
 use crate::running::drill::levers::Levers as _;
 use crate::running::orchestrator::Caller;
@@ -84,7 +84,7 @@ impl<'s, S: System> Simulated<'s, S> {
     /// Suspends the clients, or lets them continue. This is no fault, and only makes a long wait cheap.
     pub(in crate::running::drill) fn suspend_clients(&mut self, is_suspended: bool) {
         let may_pause = |(client, host): &(&Service, HostIx)| {
-            client.table.get("faults").is_none() || self.settings.stack.admits("pause", *host)
+            client.table.get("faults").is_none() || self.settings.stack.admits(VerbId::Pause, *host)
         };
         let hosts: Vec<HostIx> = self.running_clients().filter(may_pause).map(|(_, host)| host).collect();
 

@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use super::Simulated;
-use crate::model::scenario::StepIx;
+use crate::model::scenario::{StepIx, VerbId};
 use crate::running::system::System;
 
 /// A shorter isolation excuses nothing.
@@ -19,7 +19,7 @@ impl<S: System> Simulated<'_, S> {
     /// A step fires. Files without `[resumes]` keep their verdicts.
     pub(super) fn begin_silence(&mut self, index: StepIx) {
         let step = &self.scenario.steps[index.0];
-        if step.action.is("isolate") && step.lasts >= Some(SILENCE_MIN) && self.resumes().is_some() {
+        if step.action.does(VerbId::Isolate) && step.lasts >= Some(SILENCE_MIN) && self.resumes().is_some() {
             self.silence = Some(index);
             self.back_off(RETRY_PAUSE);
             self.orchestrator

@@ -9,7 +9,7 @@ use firedrill_world::{HostIx, Instant};
 use super::Simulated;
 use crate::model::record::{BrokenRule, EventKind, Firing};
 use crate::model::scenario::stack::{ANY_OF, ASSERTION, FIRST_START, SETUP, Section};
-use crate::model::scenario::{Action, LOG, Start, StepIx, Target};
+use crate::model::scenario::{Action, LOG, Start, StepIx, Target, VerbId};
 use crate::model::text::say::time;
 use crate::running::drill::expect::Expectations;
 use crate::running::drill::levers::{Levers, Run};
@@ -191,7 +191,7 @@ impl<S: System> Simulated<'_, S> {
         }
         for Firing { step, .. } in firings.iter().filter(|firing| !firing.acted) {
             let action = &self.scenario.steps[step.0].action;
-            if !action.is("run") || action.args.truth("may_fail") {
+            if !action.does(VerbId::Run) || action.args.truth("may_fail") {
                 continue;
             }
 
@@ -207,7 +207,7 @@ impl<S: System> Simulated<'_, S> {
 
     pub(super) fn await_stopping(&mut self, step: StepIx) {
         let action = &self.scenario.steps[step.0].action;
-        if action.is("restart") && action.args.targets().any(|target| *target == Target::DOWN) {
+        if action.does(VerbId::Restart) && action.args.targets().any(|target| *target == Target::DOWN) {
             let leaving: Vec<HostIx> =
                 self.stopping.iter().copied().filter(|host| self.role(*host).has_stop_grace).collect();
             self.awaited.extend(leaving);
@@ -219,7 +219,7 @@ impl<S: System> Simulated<'_, S> {
     pub(super) fn await_late_exits(&mut self) {
         let last_millisecond = self.scenario.end_of_breakpoints()..self.scenario.time_limit;
         let Some(step) = self.scenario.steps.last() else { return };
-        if !step.action.is("restart")
+        if !step.action.does(VerbId::Restart)
             || !matches!(step.start, Start::At(at) if last_millisecond.contains(&at))
         {
             return;
