@@ -115,7 +115,7 @@ const OWN_VERBS: &[Verb] = &[
         name: "fail_sync",
         example: "fail_sync = \"a\"",
         doc: "Makes the syncs of `firedrill_turmoil::fs` fail with EIO. No later sync writes their data, which stays readable until the \
-              host loses power or writes to the same page.",
+              host loses power.",
         ..INSIDE
     },
     Verb {

@@ -87,7 +87,7 @@ impl Aims {
         let faults = match (in_turn, point) {
             _ if count == 0 => Vec::new(),
             (Some(turn), Some(point)) => self.strikes_at(timed, turn.pair, point, &mut draw),
-            (Some(turn), None) => self.strikes(timed, turn.pair, &mut draw),
+            (Some(turn), None) => self.strikes(timed, turn.pair, turn.number, &mut draw),
             (None, _) => self.mixed(timed, count, &mut draw),
         };
         let mut faults: Vec<Fault> = faults.into_iter().map(|fault| fault.fitted(timed)).collect();
@@ -296,6 +296,7 @@ impl Fault {
     }
 }
 
+#[expect(clippy::wildcard_enum_match_arm, reason = "most verbs have the least weight")]
 fn weight(verb: &Verb) -> u64 {
     match verb.id() {
         VerbId::Kill => 6,

@@ -64,11 +64,11 @@ impl TestWork {
         hosts.iter().copied().filter(uses).collect()
     }
 
-    /// How many file operations a host makes before it first uses the network.
-    pub(super) fn calls_of_start(&self, host: HostIx) -> u64 {
+    /// The file operations that a host makes before it first uses the network.
+    pub(super) fn calls_of_start(&self, host: HostIx) -> Vec<Operation> {
         let own =
             self.calls.iter().filter(|call| call.host == host.0 && call.operation != Operation::Barrier);
-        own.take_while(|call| call.operation.is_on_file()).count() as u64
+        own.take_while(|call| call.operation.is_on_file()).map(|call| call.operation).collect()
     }
 
     pub(super) fn points(&self, hosts: &[HostIx], is_concerned: impl Fn(Operation) -> bool) -> TestPoints {

@@ -102,7 +102,9 @@ impl TestRota<'_> {
         };
         let points = self.work.points(&hosts, is_concerned);
         let turns_max = if fault == TestFault::PowerLoss { POWER_LOSS_TURNS_MAX } else { TURNS_MAX };
-        let turns = if obstacle.is_some() { 0 } else { points.occasions().clamp(1, turns_max) };
+        // A fault of the disk is tried with a power loss after it, and without one.
+        let turns_min = if situation.course == Course::ThenPowerLoss { 2 } else { 1 };
+        let turns = if obstacle.is_some() { 0 } else { points.occasions().clamp(turns_min, turns_max) };
 
         let pair = Pair {
             service: service.to_owned(),

@@ -22,8 +22,6 @@ const SHORT_OUTAGE_MS: (u64, u64) = (100, 600);
 /// The key that ends the delay of a task early, and how long such a delay lasts at most.
 const UNTIL_OVERTAKEN: &str = "until_overtaken";
 const OVERTAKEN_WITHIN_MS: u64 = 9_000;
-/// Enough calls to answer a request, and to begin the next.
-const CALLS_AFTER_START: (u64, u64) = (2, 7);
 
 impl Aims {
     /// One strike at a point, and sometimes a second one during the recovery. Further strikes would miss their counts.
@@ -74,17 +72,18 @@ impl Aims {
         let calls_of_start = timed.work.calls_of_start(host);
         let leaves_unsynced = kind == TestFault::Crash && self.loses_power && operation.is_on_file();
 
-        let nth = if draw.one_in(3).is_some() {
-            draw.between((1, calls_of_start))
+        let (operation, nth) = if draw.one_in(3).is_some() {
+            (Operation::Any, draw.between((1, calls_of_start.len() as u64)))
         } else if leaves_unsynced {
-            // The host may have recovered that data, and served it without a sync.
+            // The host may have recovered that data, and served it without a sync. It can be lost until the first sync after the start.
             action = action.with(POWER_LOSS, Value::Truth(true));
-            calls_of_start + draw.between(CALLS_AFTER_START)
+            let syncs_of_start = calls_of_start.iter().filter(|call| **call == Operation::Sync).count();
+            (Operation::Sync, syncs_of_start as u64 + 1)
         } else {
             return faults;
         };
         let again = Breakpoint {
-            operation: Operation::Any,
+            operation,
             object: String::new(),
             filter: CallFilter::default(),
             nth,
@@ -98,7 +97,8 @@ impl Aims {
         faults
     }
 
-    pub(super) fn strikes(&self, timed: &Timed, pair: &Pair, draw: &mut Draw<'_>) -> Vec<Fault> {
+    /// `number` counts the earlier drills of the pair.
+    pub(super) fn strikes(&self, timed: &Timed, pair: &Pair, number: u64, draw: &mut Draw<'_>) -> Vec<Fault> {
         let kind = pair.situation.on_turmoil.expect("a test has only situations that turmoil can express");
         let count = u64::from(pair.situation.strikes).min(timed.intensity.unwrap_or(STRIKES_MAX));
 
@@ -139,8 +139,11 @@ impl Aims {
                 fault.at_ms /= 4;
             }
 
+            // A restart hides what a fault did to the running host, so every second drill has none after its first strike.
+            let is_alone = timed.intensity.is_some() || index == 0 && number % 2 == 1;
+
             // A request during the recovery is nothing without its companions.
-            if timed.intensity.is_none() || kind == TestFault::EarlyRequest {
+            if !is_alone || kind == TestFault::EarlyRequest {
                 companions.extend(self.companions(timed, pair, &fault, draw));
             }
             faults.push(fault);

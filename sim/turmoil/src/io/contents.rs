@@ -1,9 +1,6 @@
 //! The bytes of one file, and its changes since the last sync. The [crash model](firedrill_world::crash) decides what a power loss leaves of those.
 
-use std::collections::BTreeMap;
-use std::ops::Range;
-
-use firedrill_world::crash::{self, Change, Draws, Fate, File as _, Guarantees, Moment, PAGE};
+use firedrill_world::crash::{self, Change, Draws, Fate, File as _, Guarantees, Moment};
 use firedrill_world::{Rng, Seed};
 
 /// What a test assumes of its disks.
@@ -19,8 +16,36 @@ pub(super) struct Contents {
     cache: Cache,
     /// Oldest first.
     unsynced: Vec<Change<CutOff>>,
-    /// What the disk has in place of the cached pages whose sync has failed, by offset.
-    stale: BTreeMap<u64, Vec<u8>>,
+    /// Oldest first.
+    stale: Vec<Stale>,
+}
+
+/// What the disk has in place of cached bytes whose sync has failed.
+///
+/// On Linux, a write to the same page would save them. In a long file any record may be the last of its page, so here it does not.
+struct Stale {
+    at: u64,
+    on_disk: Vec<u8>,
+}
+
+impl Stale {
+    /// `None` if the disk has the same bytes as the cache.
+    fn of_page(at: u64, on_disk: &[u8], cached: &[u8]) -> Option<Self> {
+        let differs = |position: &usize| on_disk[*position] != cached[*position];
+        let first = (0..on_disk.len()).find(differs)?;
+        let last = (0..on_disk.len()).rfind(differs)?;
+        Some(Self { at: at + first as u64, on_disk: on_disk[first..=last].to_vec() })
+    }
+
+    /// Takes the part of a write that overlaps it, and leaves what the disk had there in `replaced`.
+    fn overwrite(&mut self, at: u64, bytes: &[u8], replaced: &mut [u8]) {
+        let end = (at + replaced.len() as u64).min(self.at + self.on_disk.len() as u64);
+        for offset in at.max(self.at)..end {
+            let position = index(offset - at);
+            replaced[position] =
+                std::mem::replace(&mut self.on_disk[index(offset - self.at)], bytes[position]);
+        }
+    }
 }
 
 /// What reads see.
@@ -74,7 +99,7 @@ impl crash::File for Cache {
 
 impl Contents {
     pub(super) const fn new(medium: Medium) -> Self {
-        Self { cache: Cache { bytes: Vec::new(), medium }, unsynced: Vec::new(), stale: BTreeMap::new() }
+        Self { cache: Cache { bytes: Vec::new(), medium }, unsynced: Vec::new(), stale: Vec::new() }
     }
 
     pub(super) fn bytes(&self) -> &[u8] {
@@ -86,12 +111,11 @@ impl Contents {
             return;
         }
 
-        // Linux may drop a clean page at any time. Just before a write is the worst time, since that would have saved the page.
         let written = at..at + bytes.len() as u64;
-        self.evict(at / PAGE * PAGE..written.end);
-
         let length = self.cache.length();
-        let replaced = self.cache.read(at, bytes.len());
+        let mut replaced = self.cache.read(at, bytes.len());
+        self.stale.iter_mut().for_each(|stale| stale.overwrite(at, bytes, &mut replaced));
+
         self.cache.write(at, bytes);
         self.unsynced.push(Change { moment, written, length, bytes: replaced, undo: CutOff(Vec::new()) });
     }
@@ -102,7 +126,7 @@ impl Contents {
             return;
         }
 
-        self.evict(new_length.min(length) / PAGE * PAGE..u64::MAX);
+        self.evict();
         let undo = CutOff(self.cache.read(new_length, usize::MAX));
         self.cache.set_length(new_length);
         self.unsynced.push(Change {
@@ -130,23 +154,32 @@ impl Contents {
 
         for (at, on_disk) in failure.stale {
             let cached = self.cache.read(at, on_disk.len());
-            self.stale.insert(at, on_disk);
             if failure.dirty_again.contains(&at) {
-                self.write(now, at, &cached);
+                let written = at..at + cached.len() as u64;
+                let length = self.cache.length();
+                self.unsynced.push(Change {
+                    moment: now,
+                    written,
+                    length,
+                    bytes: on_disk,
+                    undo: CutOff(Vec::new()),
+                });
+            } else {
+                self.stale.extend(Stale::of_page(at, &on_disk, &cached));
             }
         }
     }
 
-    /// Drops the stale pages that begin within a range from the cache.
-    fn evict(&mut self, range: Range<u64>) {
-        for (at, on_disk) in self.stale.extract_if(range, |_, _| true) {
+    /// Drops the stale bytes from the cache, as Linux may at any time.
+    fn evict(&mut self) {
+        for Stale { at, on_disk } in self.stale.drain(..) {
             self.cache.write(at, &on_disk);
         }
     }
 
     /// Without a `fate`, it draws one.
     pub(super) fn lose_power(&mut self, fate: Option<Fate>, rng: &mut Rng) {
-        self.evict(0..u64::MAX);
+        self.evict();
 
         let Medium { append_unit, orders_appends } = self.cache.medium;
         let changes = std::mem::take(&mut self.unsynced);
@@ -255,7 +288,26 @@ mod tests {
 
         file.write(3, 2, b"c");
         file.sync(4);
+        assert_eq!(file.bytes(), b"abc");
+
         file.lose_power(Some(Fate::Kept), &mut Seed::from_u64(1).rng());
         assert_eq!(file.bytes(), b"a\0c");
+    }
+
+    #[test]
+    fn writing_the_data_of_a_failed_sync_again_saves_it_once_it_is_synced() {
+        let rewritten = |synced_until| {
+            outcomes(|| {
+                let mut file = synced(b"a", ORDERED);
+                file.write(1, 1, b"b");
+                file.fail_sync(2, 2);
+                file.write(3, 0, b"ab");
+                file.sync(synced_until);
+                file
+            })
+        };
+
+        assert_eq!(rewritten(3), texts(&["a\0", "ab"]));
+        assert_eq!(rewritten(4), texts(&["ab"]));
     }
 }

@@ -148,6 +148,7 @@ impl Cluster<'_> {
     /// Begins a fault of one of this package's own verbs.
     pub(super) fn begin_own_fault(&mut self, action: &Action, token: Token) -> Vec<Trace> {
         let hosts = action.args.hosts("target").iter().copied();
+        #[expect(clippy::wildcard_enum_match_arm, reason = "only the verbs of this package get here")]
         let ailment = match action.verb.id() {
             VerbId::Reset => return hosts.map(|host| Trace::Acted(self.inside.io.reset(host))).collect(),
             VerbId::ShortReads => Ailment::ShortReads,

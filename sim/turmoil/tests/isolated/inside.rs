@@ -465,8 +465,8 @@ fn one_round_goes_through_the_points_and_finds_bugs_of_syncs_and_of_recovery() {
 #[test]
 fn the_table_counts_points_and_says_what_would_enable_a_situation() {
     let cells = [
-        "3 of 3 points",
-        "full disk survived 1*",
+        "4 of 4 points",
+        "full disk survived 2*",
         "it needs the TCP streams of `firedrill_turmoil::net`",
         "turmoil cannot pause a host",
     ];
@@ -476,7 +476,8 @@ fn the_table_counts_points_and_says_what_would_enable_a_situation() {
         sim.host("server", || async {
             loop {
                 sleep(20).await?;
-                fs::File::create("/file").await?.sync_all().await?;
+                fs::write("/file", "x").await?;
+                fs::File::open("/file").await?.sync_all().await?;
             }
         });
         sim.client("timer", sleep(200));
