@@ -87,7 +87,13 @@ fn restarts_back_off_during_an_outage_and_its_end_restarts_the_program_at_once()
 #[test]
 fn a_dependency_may_take_minutes_and_its_cell_shows_that() {
     let stack = shop("store loads", "app", "load", "dependency = true\n[fuzz]\ntargets = ['store']\n");
-    let (code, text, _) = stack.call("fuzz stack.toml --faults stop --seeds 0..3 --shrink-for 0s");
+    let campaign = "fuzz stack.toml --faults stop --seeds 0..3 --shrink-for 0s";
+
+    // Nothing would notice the writes that a long outage has lost.
+    assert_eq!(stack.call(campaign).0, 4);
+
+    let (code, text, _) =
+        edited(stack, "dependency = true", "dependency = true\ndisposable = true").call(campaign);
     assert_eq!(code, 0, "{text}");
     assert_has(&text.into(), "after 4 MINUTES)");
 }

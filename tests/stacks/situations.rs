@@ -92,6 +92,33 @@ fn one_round_tries_every_cell_once_and_shards_merge_to_the_same_table() {
 
 #[tier::ci]
 #[test]
+fn a_cell_keeps_a_drill_for_each_distinct_failure() {
+    // The second start decides which check fails.
+    let program = "sh -c 'od -An -N1 -tu1 /dev/urandom >>starts; exec sleep 1000'";
+    let check = |name: &str, rest: u8| {
+        format!(
+            "{{ name = '{name}', on = 'app', after_recovery = 'test $(wc -l <starts) = 1 || test $(($(tail -n1 starts) % 2)) != {rest}' }}"
+        )
+    };
+    let stack = Stack::new(&format!(
+        "service.app.program = \"{program}\"\ncheck = [{}, {}]",
+        check("odd", 0),
+        check("even", 1)
+    ));
+
+    let report = stack.json("fuzz stack.toml --faults stop --seeds 0..24 --shrink-for 0s", 1);
+    let cell = &report["survival"]["cells"][0];
+    let examples = [&cell["example"], &cell["further_examples"][0]];
+    assert_eq!(cell["further_examples"].as_array().map(Vec::len), Some(1), "{cell}");
+    assert_ne!(examples[0]["identity"], examples[1]["identity"]);
+
+    for example in examples {
+        stack.json(&format!("run findings/{}.toml", example["kept"]["name"].as_str().unwrap()), 1);
+    }
+}
+
+#[tier::ci]
+#[test]
 fn each_failing_cell_keeps_a_drill_and_the_terminal_and_the_job_summary_show_the_table() {
     let stack = fears_two_faults();
     let report = stack.json("fuzz stack.toml --seeds 0..11 --shrink-for 0s", 1);
@@ -175,7 +202,7 @@ check = [{ name = 'untroubled', after_recovery = 'test $(wc -l <boots) -lt 4 || 
 #[test]
 fn a_dependency_fails_while_no_load_arrives_unless_the_client_lists_its_faults() {
     let stack = without_time_limit(counter(&format!(
-        "[service.app]\nprogram = '{PYTHON} idle'\nfaults = []\n[client.user]\nprogram = '{PYTHON} load app'"
+        "disposable = true\n[service.app]\nprogram = '{PYTHON} idle'\nfaults = []\n[client.user]\nprogram = '{PYTHON} load app'"
     )));
     assert_eq!(cells(&campaign(&stack, "stop,pause", 5, 1), "failed"), ["db outage while idle"]);
 

@@ -150,15 +150,15 @@ impl SurvivalTable {
             }
 
             let name = format!("{} ({})", cell.situation, cell.service);
-            if let Some(example) = &cell.example {
-                failures.push(FailingCell {
-                    name,
+            if cell.example.is_some() {
+                failures.extend(cell.examples().map(|example| FailingCell {
+                    name: name.clone(),
                     seed: example.seed.to_string(),
                     headline: example.headline.clone(),
                     identity: example.identity.clone(),
                     command: command(example.kept.as_ref(), example.seed),
                     scenario: example.kept.as_ref().map(|kept| kept.scenario.clone()),
-                });
+                }));
             } else if let Some(why) = survival.why_not_tried(cell) {
                 let why = (cell.counts.standing(), why);
                 match reasons.iter_mut().find(|(reason, _)| *reason == why) {

@@ -9,10 +9,14 @@ use serde::{Deserialize, Serialize};
 use super::tested::Tested;
 use super::unchecked::KeptDrill;
 use super::witness::ControlResult;
+use crate::model::ordering::OrderByKey;
 use crate::model::record::basis::FAULTS;
 use crate::model::scenario::{FuzzOptions, MEETS_WORK, MustJudge};
 use crate::model::text::say::{counted, time};
 use crate::running::fuzz::{Age, Control, Pair, Rota};
+
+/// An identity that quotes a varying message would otherwise save a drill for each seed.
+const EXAMPLES_MAX: usize = 8;
 
 /// The table of one campaign. It is empty for other systems.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -73,6 +77,9 @@ pub(crate) struct Cell {
     /// The first drill that failed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) example: Option<Example>,
+    /// The first drill of each failure with another identity, in the order of their seeds.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    further_examples: Vec<Example>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -273,6 +280,29 @@ impl Counts {
 }
 
 impl Cell {
+    /// One drill for each distinct failure.
+    pub(crate) fn examples(&self) -> impl Iterator<Item = &Example> {
+        self.example.iter().chain(&self.further_examples)
+    }
+
+    pub(crate) fn examples_mut(&mut self) -> impl Iterator<Item = &mut Example> {
+        self.example.iter_mut().chain(&mut self.further_examples)
+    }
+
+    /// Keeps the lowest seed of each identity, so that the result does not depend on the order of drills or of shards.
+    fn add_examples(&mut self, new: impl IntoIterator<Item = Example>) {
+        let mut all: Vec<Example> =
+            self.example.take().into_iter().chain(self.further_examples.drain(..)).chain(new).collect();
+        all.order_by_key(|example| example.seed);
+
+        let mut identities = BTreeSet::new();
+        all.retain(|example| identities.insert(example.identity.clone()));
+
+        let mut all = all.into_iter().take(EXAMPLES_MAX);
+        self.example = all.next();
+        self.further_examples = all.collect();
+    }
+
     /// Drills count as survived only once every point has been tried.
     fn settle(&mut self) {
         let counts = &mut self.counts;
@@ -399,6 +429,7 @@ impl Survival {
             spared_sharer: pair.spared_sharer.clone(),
             doubts: BTreeSet::new(),
             example: None,
+            further_examples: Vec::new(),
         };
 
         Self { round, cells: pairs.iter().zip(point_names).map(cell).collect(), ..Self::default() }
@@ -428,9 +459,7 @@ impl Survival {
         if has_failed && let Some(blamed) = attempt.needed_cell {
             let cell = &mut self.cells[blamed];
             cell.counts.failed += 1;
-            if cell.example.as_ref().is_none_or(|example| tested.seed < example.seed) {
-                cell.example = Some(Example::of(tested));
-            }
+            cell.add_examples([Example::of(tested)]);
             if blamed == attempt.cell {
                 return;
             }
@@ -472,8 +501,7 @@ impl Survival {
             own.settle();
             own.unnoticed = own.unnoticed.take().or(cell.unnoticed);
             own.spared_sharer = own.spared_sharer.take().or(cell.spared_sharer);
-            own.example =
-                own.example.take().into_iter().chain(cell.example).min_by_key(|example| example.seed);
+            own.add_examples(cell.example.into_iter().chain(cell.further_examples));
         }
     }
 

@@ -381,24 +381,21 @@ impl<'a> Findings<'a> {
         report.optional_failures = failures;
     }
 
-    /// Keeps one drill for each failing cell of the table. Two bugs often fail the same check, and only the commoner one is shrunk.
+    /// Keeps one drill for each distinct failure of a cell. Two bugs often fail the same check, and only the commoner one is shrunk.
     pub(super) fn keep_failing_cells(&mut self, report: &mut Report) {
         let findings: Vec<Found> = report.findings().into_iter().filter_map(|failed| failed.found).collect();
 
         let mut survival = std::mem::take(&mut report.survival);
-        for cell in &mut survival.cells {
-            let Some(example) = &mut cell.example else { continue };
+        let named_examples = survival.cells.iter_mut().flat_map(|cell| {
+            let cell_name = format!("{}-{}", cell.service, cell.situation.to_lowercase().replace(' ', "-"));
+            cell.examples_mut().map(move |example| (format!("{cell_name}-{}", example.seed), example))
+        });
+        for (name, example) in named_examples {
             if let Some(found) = findings.iter().find(|found| found.seed == example.seed) {
                 example.kept = Some(KeptDrill { name: found.name.clone(), scenario: found.scenario.clone() });
                 continue;
             }
 
-            let name = format!(
-                "{}-{}-{}",
-                cell.service,
-                cell.situation.to_lowercase().replace(' ', "-"),
-                example.seed
-            );
             let left_out = report
                 .failures
                 .iter()

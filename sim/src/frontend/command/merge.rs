@@ -88,7 +88,11 @@ fn write_findings(report: &mut Report, path: &Path) -> io::Result<()> {
     }
 
     let gaps = report.unchecked.0.values_mut().map(|gap| &mut gap.kept);
-    let cells = report.survival.cells.iter_mut().filter_map(|cell| Some(&mut cell.example.as_mut()?.kept));
+    let cells = report
+        .survival
+        .cells
+        .iter_mut()
+        .flat_map(|cell| cell.examples_mut().map(|example| &mut example.kept));
     let tolerated = report.supervised_exits.0.values_mut().chain(report.optional_failures.0.values_mut());
     for kept in gaps.chain(cells).chain(tolerated.map(|example| &mut example.kept)).flatten() {
         kept.name = folder.add(&kept.name.replace(['/', '\\', ':'], "-"), &kept.scenario);

@@ -14,6 +14,8 @@ pub(super) struct Situation {
     /// What happens, in a line for the page of a campaign.
     about: &'static str,
     /// Whether its purpose is to test that callers connect again. That needs no check which notices lost data.
+    ///
+    /// An outage under load is no such situation: callers may drop each write meanwhile, and still resume.
     pub(super) tests_reconnection: bool,
     /// The first of these verbs that the file allows is used.
     pub(super) verbs: &'static [VerbId],
@@ -405,7 +407,6 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "long outage",
         about: "The dependency is down for longer than most clients retry.",
-        tests_reconnection: true,
         verbs: &[VerbId::Stop, VerbId::Kill],
         conditions: &[Condition::Dependency],
         strikes: 1,
@@ -416,7 +417,6 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "long silence",
         about: "The dependency answers nothing for about half an hour.",
-        tests_reconnection: true,
         verbs: &[VerbId::Isolate],
         conditions: &[Condition::Dependency, Condition::HasPeers, Condition::IsCalled],
         strikes: 1,
@@ -461,7 +461,6 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "read-only period",
         about: "The dependency refuses writes for a while, as a replica does.",
-        tests_reconnection: true,
         verbs: &[VerbId::ReadOnly],
         conditions: &[Condition::Dependency],
         strikes: 2,

@@ -40,7 +40,7 @@ impl<'a> Workload<'a> {
         }
     }
 
-    /// Its section, and the `[fuzz]` that goes with it.
+    /// Its section, and the `[liveness]` and `[fuzz]` that go with it.
     pub(super) fn sections(self, service: &str, port: u16) -> String {
         let service = toml::Value::from(service);
         let section = match self {
@@ -60,6 +60,7 @@ impl<'a> Workload<'a> {
         };
 
         section
+            + "\n[liveness]\n# How long the service may need after the last fault. Raise it if a queue delivers a job again only later.\nsettle_within = \"2min\"\n"
             + "\n[fuzz]\n# A campaign is INCOMPLETE if a kind of fault has struck, and nothing would have noticed a failure after it.\nmust_judge = \"played\"\n"
     }
 
