@@ -80,8 +80,13 @@ fn a_broad_known_failure_still_matches_and_accept_narrows_it() {
     assert_has(&json!(stack.read("stack.toml")), "twice [request: POST /orders/*/tips, tip]\"]");
 
     let report = edited(stack, "double-tip", "double-tip double-shelf").json(campaign, 1);
-    assert_eq!(identities(&report).len(), 1, "{report}");
-    assert_has(&report["failures"], "[request: POST /orders, loaves]");
+    assert_has(&report["failures"], "no write appears twice [request: POST /orders, loaves]");
+
+    // The second bug can also leave an order without its sale, if the reply to the retry is lost too.
+    assert!(
+        identities(&report).iter().all(|identity| identity.ends_with("POST /orders, loaves]")),
+        "{report}"
+    );
 }
 
 #[tier::ci]

@@ -225,6 +225,7 @@ impl Order {
     pub(super) fn of(Action { verb, args }: &Action) -> Self {
         let port = args.count("port").map(|port| port as u16);
         let file = || args.text("file").unwrap_or_default().to_owned();
+        #[expect(clippy::wildcard_enum_match_arm, reason = "only the verbs of this file get here")]
         match verb.id() {
             VerbId::Crash => Self::Strike(Blow::Crash(match args.text("process") {
                 Some(name) => Victim::Named(name.to_owned()),

@@ -108,10 +108,10 @@ fn reason(scenario: &DrillSpec, record: &Record) -> Option<String> {
 
 /// How a step keeps a disk from storing, if it does.
 fn fault_of_disk(action: &Action) -> Option<&str> {
-    match action.verb.id() {
-        VerbId::Disk => action.args.text("state").filter(|state| *state != "works"),
-        verb => verb.properties().fails_writes.then_some(verb.name()),
+    if action.does(VerbId::Disk) {
+        return action.args.text("state").filter(|state| *state != "works");
     }
+    action.verb.id().properties().fails_writes.then_some(action.verb.name)
 }
 
 /// The faults of disks under which their nodes acknowledged writes, in a run whose history is wrong after that.

@@ -122,7 +122,8 @@ impl LearnedRequest {
             .taken
             .iter()
             .map(|TakenId { field, from, source }| format!("{field} from {source} of {from}"));
-        let taken: Vec<String> = taken.collect();
+        let mut taken: Vec<String> = taken.collect();
+        taken.dedup();
         let noticed: Vec<String> = self.noticed.iter().map(WriteFault::name).collect();
         let shown_by: Vec<String> = self.shown_by.iter().map(usize::to_string).collect();
         let lists = [

@@ -197,6 +197,7 @@ fn outages_ended<E>(steps: &[Step<E>], supervised: &[HostIx]) -> Vec<Option<Vec<
 
     for (index, Step { action, lasts, .. }) in steps.iter().enumerate() {
         let hosts = action.args.hosts("target");
+        #[expect(clippy::wildcard_enum_match_arm, reason = "other verbs neither begin nor end an outage")]
         match action.verb.id() {
             verb if verb.takes_down() && lasts.is_none() => {
                 let stays_down = |host: &&HostIx| !action.does(VerbId::Crash) || !supervised.contains(host);

@@ -69,6 +69,12 @@ impl Verb {
         act: Act::Own,
     };
 
+    /// Its row in the table of properties.
+    #[doc(hidden)]
+    pub fn id(&self) -> VerbId {
+        VerbId::of(self.name)
+    }
+
     /// Whether a step with this verb may have `for`. Unlike a fault that [lasts](Self::lasts), a `kill` without it is never undone.
     pub(crate) fn takes_for(&self) -> bool {
         self.lasts() || self.id() == VerbId::Kill

@@ -1,9 +1,7 @@
 //! The properties of each verb of the testbed: what it needs, whom it can hit, whether it lasts, and what ends it.
 //!
-//! A [`Verb`] has the words of a verb and its action, and belongs to a back end. Everything else asks this table, so a new fault is a row
+//! A [`Verb`](super::Verb) has the words of a verb and its action, and belongs to a back end. Everything else asks this table, so a new fault is a row
 //! here and a `Verb` in each back end that can inject it.
-
-use super::verb::Verb;
 
 /// The kinds of fault that `faults` can name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -272,13 +270,5 @@ impl VerbId {
     /// Whether it lasts until `for` is over.
     pub const fn lasts(self) -> bool {
         matches!(self.properties().ending, Ending::Lifted | Ending::LiftedOrGivesUp)
-    }
-}
-
-impl Verb {
-    /// Its row in the table of properties.
-    #[doc(hidden)]
-    pub fn id(&self) -> VerbId {
-        VerbId::of(self.name)
     }
 }

@@ -51,6 +51,7 @@ pub(super) fn strikes_boot(drill: &DrillSpec) -> bool {
 }
 
 /// Losing a machine or a while of its life is what most systems get wrong.
+#[expect(clippy::wildcard_enum_match_arm, reason = "most verbs have the least weight")]
 pub(super) fn weight(verb: &Verb) -> u64 {
     match verb.id() {
         VerbId::Kill => 12,

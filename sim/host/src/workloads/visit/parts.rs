@@ -318,7 +318,10 @@ mod tests {
     proptest! {
         #[test]
         fn each_named_string_is_in_its_text(text in r#"[a": \\é]{0,30}"#) {
-            prop_assert!(super::quoted(&text).iter().all(|part| text.contains(&format!("\"{}\"", part.text))));
+            for part in super::quoted(&text) {
+                let with_quotes = format!("\"{}\"", part.text);
+                prop_assert!(text.contains(&with_quotes));
+            }
         }
     }
 }
