@@ -18,23 +18,35 @@ pub(super) struct Tie {
 
 /// The tie for a step that has fired at `fired_us` in a run with these `calls`. `calm` has the calls of the same run without faults.
 pub(super) fn tie(step: &Step<Trigger>, fired_us: u64, calls: &[Call], calm: &[Call]) -> Option<Tie> {
-    let (mut breakpoint, position) = match &step.start {
+    let is_candidate =
+        |call: &Call| call.at_us <= fired_us && call.during.is_some() && call.operation.is_output();
+    let latest = calls.iter().rposition(is_candidate);
+    let at_latest = || tie_to_call(breakpoint_at(&calls[latest?]), latest?, fired_us, calls, calm);
+
+    match &step.start {
         Start::AfterEvent(Trigger::Breakpoint(breakpoint), delay) => {
             let hit_us = fired_us.checked_sub(firedrill_world::micros(*delay))?;
-            (
-                breakpoint.clone(),
-                calls.iter().rposition(|call| call.at_us <= hit_us && call.fits(breakpoint))?,
-            )
-        }
-        Start::At(_) => {
-            let is_candidate =
-                |call: &Call| call.at_us <= fired_us && call.during.is_some() && call.operation.is_output();
-            let position = calls.iter().rposition(is_candidate)?;
-            (breakpoint_at(&calls[position]), position)
-        }
-        Start::AfterEvent(..) | Start::AfterStep(..) => return None,
-    };
+            let hit = calls.iter().rposition(|call| call.at_us <= hit_us && call.fits(breakpoint))?;
+            let at_hit = tie_to_call(breakpoint.clone(), hit, fired_us, calls, calm)?;
 
+            // A delay can lead into a later request, and an edit of the visit changes the distance between the two.
+            let is_in_later_request =
+                latest.is_some_and(|latest| latest > hit && calls[latest].during != calls[hit].during);
+            if is_in_later_request { at_latest() } else { Some(at_hit) }
+        }
+        Start::At(_) => at_latest(),
+        Start::AfterEvent(..) | Start::AfterStep(..) => None,
+    }
+}
+
+/// `None` if the call at this position is background work.
+fn tie_to_call(
+    mut breakpoint: Breakpoint,
+    position: usize,
+    fired_us: u64,
+    calls: &[Call],
+    calm: &[Call],
+) -> Option<Tie> {
     let call = &calls[position];
     let request = call.during.as_ref()?;
     let is_alike = |other: &&Call| other.during.as_ref() == Some(request) && other.fits(&breakpoint);
@@ -76,4 +88,45 @@ fn recurs(breakpoint: &Breakpoint, label: &str, calm: &[Call]) -> bool {
 
     let with_call = counts.values().filter(|count| **count >= breakpoint.nth).count();
     with_call > 0 && with_call * 2 >= counts.len()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::model::file::Span;
+    use crate::model::record::InFlight;
+    use crate::model::scenario::{Action, Operation, VERBS};
+
+    #[test]
+    fn a_step_with_a_delay_is_tied_to_the_request_that_it_has_struck() {
+        let call = |number: u64, label: &str| Call {
+            at_us: number * 500_000,
+            host: 0,
+            operation: Operation::Sync,
+            object: "data".to_owned(),
+            site: String::new(),
+            exchange: None,
+            during: Some(InFlight { label: label.to_owned(), number }),
+        };
+        let calls = [call(1, "POST /users"), call(2, "POST /orders")];
+
+        let tied = |delay_ms| {
+            let delay = Duration::from_millis(delay_ms);
+            let step = Step {
+                id: None,
+                start: Start::AfterEvent(Trigger::Breakpoint(breakpoint_at(&calls[0])), delay),
+                action: Action::new(&VERBS[0]),
+                lasts: None,
+                each_time: false,
+                every: None,
+                until: None,
+                span: Span::default(),
+            };
+            let Tie { breakpoint, delay } = tie(&step, 500_000 + delay_ms * 1_000, &calls, &calls).unwrap();
+            (breakpoint.filter.during.unwrap(), delay.as_millis())
+        };
+
+        assert_eq!(tied(20), ("POST /users".to_owned(), 20));
+        assert_eq!(tied(520), ("POST /orders".to_owned(), 20));
+    }
 }
