@@ -90,6 +90,7 @@ impl Audit<'_> {
     ///
     /// SQLite gives the id of a deleted row to the next one. A repeated `DELETE` would then remove the other visit's object.
     fn has_lost_id(&self, position: usize) -> bool {
+        let plan = &self.lesson.plan;
         let visit = &self.visits[position].visit;
         let Some(account) = self.lesson.accounts.get(visit.acknowledged.len()) else { return false };
 
@@ -99,12 +100,15 @@ impl Audit<'_> {
                 self.lesson.witnesses.values().filter_map(|witness| witness.values[variable].as_ref());
             let is_constant = witnessed.all(|value| value == own);
 
-            let mut later_values = self.visits[position + 1..]
-                .iter()
-                .flat_map(|later| later.visit.session.values.iter().flatten());
-            !is_constant && later_values.any(|value| value == own)
+            // Ids of different tables are often equal, so only those from the same kind of request count.
+            let source = |variable: usize| plan.label(plan.variables[variable].request);
+            let is_given = |later: &Audited| {
+                let mut values = later.visit.session.values.iter().enumerate();
+                values.any(|(other, value)| value.as_ref() == Some(own) && source(other) == source(variable))
+            };
+            !is_constant && self.visits[position + 1..].iter().any(is_given)
         };
-        self.lesson.plan.requests[account.request].variables().any(is_lost)
+        plan.requests[account.request].variables().any(is_lost)
     }
 
     /// The refusal that remains at `limit`, with the state of the visit. `None` if the write succeeds, or need not.
