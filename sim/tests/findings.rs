@@ -156,3 +156,9 @@ fn every_random_drill_can_be_kept_as_a_file_and_a_single_node_gets_no_partition(
         assert_eq!(actions.iter().any(|action| action.is("partition")), nodes > 1);
     }
 }
+
+#[test]
+fn a_write_that_outlasts_its_slow_disk_is_no_failure_to_recover() {
+    let slow = "time_limit = '1s'\nnodes.count = 1\nstep = [{ at = '100ms', disk = { target = 'a', latency = '8s' }, for = '800ms' }]";
+    assert_eq!(play(&read(slow).unwrap()).failure(), None);
+}

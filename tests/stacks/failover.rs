@@ -63,7 +63,7 @@ fn after_a_failover_the_name_leads_to_the_same_data_and_the_old_address_is_silen
 
 #[tier::ci]
 #[test]
-fn random_drills_fail_a_dependency_over_only_on_request() {
+fn a_failover_of_any_dependency_is_tried_and_fails_a_campaign_only_on_request() {
     let stack = Stack::new(&format!(
         "service.db = {{ {IDLE}, dependency = true, failover = true }}\ncheck = [{{ name = 'in place', after_recovery = 'test {{ip}} = 10.0.0.1' }}]"
     ));
@@ -72,7 +72,8 @@ fn random_drills_fail_a_dependency_over_only_on_request() {
     assert_has(&report["survival"], "add `read_only_mode`");
 
     let stack = edited(stack, ", failover = true", "").judging_nothing();
-    stack.json("fuzz stack.toml --seeds 0..20", 0);
+    let reported = stack.json("fuzz stack.toml --seeds 0..20", 0);
+    assert_eq!(cells(&reported, "known"), ["db failover"]);
     assert_eq!(stack.call("fuzz stack.toml --faults failover").0, 2);
 }
 

@@ -107,6 +107,72 @@ def job():
         time.sleep(4)
 
 
+def early_job():
+    """The same, but only the first 84 % of the job need the lease."""
+    db = Connection("db")
+    while True:
+        if db.ask("LEASE"):
+            began = time.monotonic()
+            time.sleep(0.84)
+            if time.monotonic() - began > 30:
+                mark("broken")
+            time.sleep(0.16)
+            db.ask("LEASE")
+        time.sleep(4)
+
+
+def transactions():
+    """Runs three Redis transactions in a cycle. Only the one that charges must not be repeated."""
+    db = None
+    for command in itertools.cycle(["HSET", "INCRBY", "LPUSH"]):
+        for word in command, "EXEC":
+            try:
+                db = db or socket.create_connection(("db", 6379), 1)
+                db.sendall(b"*1\r\n$%d\r\n%s\r\n" % (len(word), word.encode()))
+                has_reply = bool(db.recv(99))
+            except OSError:
+                has_reply = False
+            if not has_reply:
+                db = None
+                if (command, word) == ("INCRBY", "EXEC"):
+                    mark("broken")
+        time.sleep(0.3)
+
+
+def resp_store():
+    class Handler(socketserver.StreamRequestHandler):
+        def handle(self):
+            for line in self.rfile:
+                if line[:1].isalpha():
+                    self.wfile.write(b"+OK\r\n")
+
+    class Server(socketserver.ThreadingTCPServer):
+        def handle_error(self, *_):
+            pass
+
+    Server(("", 6379), Handler).serve_forever()
+
+
+def checkpoints():
+    """Syncs each request, and writes a checkpoint after 200 of them. It ignores a full disk in that rare write."""
+    log = os.open("journal", os.O_CREAT | os.O_WRONLY)
+    requests = itertools.count(1)
+
+    def answer(_line):
+        os.pwrite(log, b"x", 0)
+        os.fsync(log)
+        if next(requests) == 200:
+            checkpoint = os.open("checkpoint", os.O_CREAT | os.O_WRONLY)
+            try:
+                os.write(checkpoint, bytes(1 << 16))
+                os.fsync(checkpoint)
+            except OSError:
+                print("the checkpoint is lost", flush=True)
+        return "ok"
+
+    listen(answer)
+
+
 def timer():
     while True:
         time.sleep(0.2)

@@ -191,6 +191,79 @@ fn a_pause_lands_in_a_short_job_and_between_two_readings_of_the_clock() {
 
 #[tier::ci]
 #[test]
+fn a_pause_also_lands_early_in_a_job() {
+    let job = with_db(&format!(
+        "faults = []\n[service.app]\nprogram = 'PYTHON early_job'\ndepends_on = ['db']\n{NOT_BROKEN}"
+    ));
+    assert_eq!(cells(&fuzz(&job, "--faults pause --seeds 500..510", 1), "failed"), ["app long pause"]);
+}
+
+#[tier::ci]
+#[test]
+fn the_commits_of_background_work_are_told_apart_by_the_request_before_them() {
+    let services = format!(
+        "[service.db]\nprogram = 'PYTHON resp_store'\nready.port = 6379\ndependency = true\ndisposable = true\n\
+         [service.app]\nprogram = 'PYTHON transactions'\ndepends_on = ['db']\nfaults = []\n{NOT_BROKEN}"
+    );
+    let report = fuzz(&stack(&services), "--faults reset --seeds 300..305", 1);
+
+    let lost_reply = cell(&report, "db", "lost reply");
+    assert_eq!(lost_reply["failed"], 1);
+    for previous in ["HSET", "INCRBY", "LPUSH"] {
+        assert_has(
+            &lost_reply["point_names"],
+            &format!("reply `EXEC` at port 6379 after `{previous}` on db"),
+        );
+    }
+
+    let scripted = |previous: &str, exit_code| {
+        let step = format!(
+            "step = [{{ when = {{ call = 'reply', kind = 'EXEC', follows = '{previous}' }}, reset = 'db' }}]\n"
+        );
+        stack(&(step + &services)).run(exit_code);
+    };
+    scripted("INCRBY", 1);
+    scripted("LPUSH", 0);
+}
+
+#[tier::ci]
+#[test]
+fn an_aged_system_gets_a_full_disk_at_a_rare_call() {
+    let stack = stack(
+        "[service.app]\nprogram = 'PYTHON checkpoints'\nready.port = 7000\nrestart = 'on-failure'\n[client.user]\nprogram = 'PYTHON load'\n\
+         [[expect]]\nnever = { event = { log = 'the checkpoint is lost' } }\nin_fuzz = 'every'\n[fuzz]\nfaults = ['crash', 'disk']\nage = '3min'",
+    );
+    let report = fuzz(&stack, "--seeds 700..740", 1);
+    assert!(report["survival"]["mixed"]["failed"].as_u64() > Some(0), "{report}");
+}
+
+#[tier::ci]
+#[test]
+fn the_report_counts_the_pairs_of_faults_that_shards_have_tried() {
+    let stack = edited(journal("", "age = '0s'"), "['crash']", "['crash', 'pause']").judging_nothing();
+    let pairs = |report: &Value| {
+        assert_eq!(report["survival"]["pairs"], 4);
+        let positions = report["survival"]["tried_pairs"].as_array().cloned().unwrap_or_default();
+        positions.iter().flat_map(Value::as_u64).collect::<BTreeSet<_>>()
+    };
+
+    let first = fuzz(&stack, "--seeds 0..24 --shard 1/2", 0);
+    let second = fuzz(&stack, "--seeds 0..24 --shard 2/2", 0);
+    let all = &pairs(&first) | &pairs(&second);
+    assert!(all.len() > 1, "{all:?}");
+
+    let stack = stack.with("1.json", &first.to_string()).with("2.json", &second.to_string());
+    assert_eq!(pairs(&stack.json("merge 1.json 2.json", 0)), all);
+    assert!(
+        stack
+            .call("merge 1.json 2.json")
+            .1
+            .contains(&format!("Pairs of faults: {} of 4 were tried", all.len()))
+    );
+}
+
+#[tier::ci]
+#[test]
 fn an_aged_system_is_crashed_in_its_first_compaction_and_the_drill_replays_without_a_snapshot() {
     let stack = journal("broken", "");
     let report = fuzz(&stack, "--seeds 700..707", 1);

@@ -61,7 +61,7 @@ pub(super) const ROWS: &[Row] = &[
         scopes: &[Scope::Drill, Scope::Campaign],
         drills: &[(
             Programs,
-            "config.program = 'sleep 2'\nconfig.restart = 'always'\nfuzz.faults = ['kill']",
+            "config.program = \"sh -c 'test -e ran && exec sleep 1000; touch ran; sync; sleep 1'\"\nconfig.restart = 'always'\nfuzz.faults = ['kill']",
         )],
     },
     Row {

@@ -41,7 +41,7 @@ pub fn schema_of(words: &Dialect) -> Value {
         words.events.iter().map(|event| (event.name.to_owned(), described(about(event), event.doc))).gather();
     events.insert("on".to_owned(), described(who(), "The host that observed the event [default: any]."));
     let mut event = one_of(events, 2);
-    if words.capabilities.breakpoints {
+    if words.capabilities.breakpoints || words.has_machine_calls() {
         event = json!({ "anyOf": [event, language.value(Kind::table(BREAKPOINT))] });
     }
     let mut schema = language.file(

@@ -81,6 +81,8 @@ pub use disk::{Disk, DiskHealth, WriteId, Written};
 pub use fault_log::{FaultId, FaultLog};
 pub use faults::{Fault, Way};
 pub use host::{HostIx, HostSpec, HostState};
+#[doc(hidden)]
+pub use machine::OutputSummary;
 pub use machine::{Boot, Effects, Input, Machine, RequestId, Source, Trigger, Vacancy};
 pub use network::{Fate, LinkSpec, Network, Sieve};
 pub use observer::{Flow, Handled, Observer};

@@ -219,6 +219,19 @@ pub struct Effects<M: Machine> {
     pub(crate) departed: bool,
     pub(crate) frames_sent: u64,
     pub(crate) bytes_sent: u64,
+    /// `None` unless an observer has asked for it.
+    pub(crate) summary: Option<OutputSummary>,
+}
+
+/// What a machine has sent and written in one call. The simulator takes the messages and records before an observer looks.
+#[doc(hidden)]
+#[derive(Debug, Clone, Default)]
+#[non_exhaustive]
+pub struct OutputSummary {
+    /// The kinds of message, each once.
+    pub kinds_sent: Vec<&'static str>,
+    /// Whether it has handed a record to its disk.
+    pub has_written: bool,
 }
 
 impl<M: Machine> Default for Effects<M> {
@@ -233,6 +246,7 @@ impl<M: Machine> Default for Effects<M> {
             departed: false,
             frames_sent: 0,
             bytes_sent: 0,
+            summary: None,
         }
     }
 }
@@ -306,6 +320,26 @@ impl<M: Machine> Effects<M> {
     /// Bytes of those frames' bodies.
     pub const fn bytes_sent(&self) -> u64 {
         self.bytes_sent
+    }
+
+    /// `None` unless [`Sim::summarize_outputs`](crate::Sim::summarize_outputs) was called.
+    #[doc(hidden)]
+    pub const fn summary(&self) -> Option<&OutputSummary> {
+        self.summary.as_ref()
+    }
+
+    #[cold]
+    pub(crate) fn summarize(&mut self) {
+        let Some(summary) = &mut self.summary else { return };
+
+        summary.has_written = !self.writes.is_empty();
+        summary.kinds_sent.clear();
+        for (_, message) in self.sends.iter().filter(|(_, message)| M::frame_bytes(message).is_some()) {
+            let kind = M::frame_kind(message);
+            if !summary.kinds_sent.contains(&kind) {
+                summary.kinds_sent.push(kind);
+            }
+        }
     }
 
     /// Forgets the call, once what it left is sent and written.

@@ -79,7 +79,9 @@ fn a_broad_known_failure_still_matches_and_accept_narrows_it() {
     assert!(code == 0 && out.contains("is broad"), "{out}");
     assert_has(&json!(stack.read("stack.toml")), "twice [request: POST /orders/*/tips, tip]\"]");
 
-    let report = edited(stack, "double-tip", "double-tip double-shelf").json(campaign, 1);
+    // A drill reports only its first failure, and the second bug has two.
+    let report =
+        edited(stack, "double-tip", "double-tip double-shelf").json(&campaign.replace("0..7", "0..14"), 1);
     assert_has(&report["failures"], "no write appears twice [request: POST /orders, loaves]");
 
     // The second bug can also leave an order without its sale, if the reply to the retry is lost too.

@@ -24,7 +24,9 @@ use crate::model::scenario::{
     shared_boot, with_backend, without_steps,
 };
 use crate::model::verdict::{Cause, Process};
-use crate::running::drill::{Driver, Options, Random, first_influence, random_drills, recovery, survey};
+use crate::running::drill::{
+    Driver, Options, Random, first_influence, random_drills, recovery, surveyed, words_for_drawing,
+};
 use crate::running::fuzz::{
     Control, CrashPoints, Extent, Harm, POWER_LOSS, Rota, SeedOrder, confine, draw_drill, fit_to_stack,
     may_end_below_quorum, spare,
@@ -61,31 +63,28 @@ impl<S: Driver> RandomDrills<S> {
         tuning: FuzzOptions,
         stop: &Stop,
     ) -> Self {
-        let words = S::dialect();
+        let words = words_for_drawing(&pool.system);
+        let play =
+            |drill, options| pool.play(&RunRequest::new(drill).with(options).reusing(Reuse::SETUP), stop);
+        let surveyed = surveyed::<S>(like.as_ref());
+        let survey = surveyed.as_ref().and_then(|like| pool.system.survey(like, &tuning, &play));
+
         let mut survival = Survival::default();
         let mut order = None;
-        let random = match &like {
-            Some(like) if words.capabilities.programs => {
-                let play = |drill, options| {
-                    pool.play(&RunRequest::new(drill).with(options).reusing(Reuse::SETUP), stop)
-                };
-                let survey = survey(&pool.system, like, &tuning, &play);
-                let rota = Rota { like, words: &words, tuning: &tuning, survey: survey.as_ref() };
-                survival =
-                    Survival::new(rota, |controls| play_controls(&pool, rota, &demands, controls, stop));
+        if let Some(like) = &surveyed {
+            let rota = Rota { like, words: &words, tuning: &tuning, survey: survey.as_ref() };
+            if words.capabilities.programs {
+                survival = Survival::of_programs(rota, |controls| {
+                    play_controls(&pool, rota, &demands, controls, stop)
+                });
                 // Without a set-up, neighbouring seeds share a boot, and have to stay together.
                 order = like.has_setup().then(|| SeedOrder::new(rota));
-                random_drills(&pool.system, Some(like), tuning.clone(), survey)
+            } else if survey.is_some() {
+                survival = Survival::new(rota, &rota.cells());
             }
-            Some(like) => {
-                let pairs = pool.system.situations(like, &tuning);
-                if !pairs.pairs.is_empty() {
-                    survival = Survival::of_pairs(&pairs.pairs, pairs.point_names(), pairs.round_length());
-                }
-                pool.system.random_with(Some(like), tuning.clone())
-            }
-            None => pool.system.random_with(None, tuning.clone()),
-        };
+        }
+        let random = random_drills(&pool.system, like.as_ref(), tuning.clone(), survey);
+
         let waives_checked = like.as_ref().is_some_and(|like| like.off.contains_key(CHECKED.name));
         // A test in Rust is judged by its own assertions.
         let usual = if backend == PROGRAMS && !waives_checked { MustJudge::Any } else { MustJudge::Nothing };
@@ -264,6 +263,7 @@ impl<S: Driver> RandomDrills<S> {
             failure,
             symptoms: symptoms(drill, &record),
             attempt,
+            fault_pair: struck_pair(drill, &acted),
             ..Tested::default()
         };
         tested.judge(&self.tuning, record, drill.waivers());
@@ -281,6 +281,29 @@ impl<S: Driver> RandomDrills<S> {
         let no_includes = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
         DrillSpec::parse(&drill.to_toml(""), Path::new("drill.toml"), &no_includes, &self.words).is_ok()
     }
+}
+
+/// The position of the pair of faults that a drill tries, if a second fault has had an effect after the first.
+fn struck_pair(drill: &DrillSpec, acted: &[crate::model::record::Firing]) -> Option<usize> {
+    let pair = drill.fault_pair?;
+    let has_acted = |index: usize, verb: &str| {
+        drill.steps[index].action.verb.name == verb && acted.iter().any(|firing| firing.step.0 == index)
+    };
+    let begins_episode = |index: &usize| {
+        let step = &drill.steps[*index];
+        matches!(step.start, Start::At(_))
+            || Breakpoint::of_step(step).is_some_and(|breakpoint| breakpoint.from.is_some())
+    };
+
+    let mut firsts =
+        (0..drill.steps.len()).filter(begins_episode).filter(|index| has_acted(*index, pair.first));
+    let has_both = firsts.any(|first| {
+        // The other direction of a link belongs to the first fault.
+        let is_at_once = |index: &usize| matches!(drill.steps[*index].start, Start::AfterStep(_, delay) if delay.is_zero());
+        let episode = (first + 1..drill.steps.len()).take_while(|index| !begins_episode(index));
+        episode.skip_while(is_at_once).any(|index| has_acted(index, pair.second))
+    });
+    has_both.then_some(pair.position)
 }
 
 /// Whether the struck service, or a call to or from it, has not been seen to work after the faults.
@@ -391,6 +414,7 @@ impl<S: Driver> Drills for RandomDrills<S> {
             fails: None,
             campaign: None,
             purpose: None,
+            fault_pair: None,
             ..drill.clone()
         };
         if drill.is_stack() {

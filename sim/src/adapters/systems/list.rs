@@ -24,6 +24,14 @@ pub(super) fn list<S: Driver>(out: &mut dyn Write) -> io::Result<()> {
     section("Events, for `when` and for expectations", &rows(&words.events, |row| (row.name, row.doc)), out)?;
     if words.capabilities.breakpoints {
         section("A breakpoint, for `when`", &rows(BREAKPOINT, |key| (key.name, key.doc)), out)?;
+    } else if words.has_machine_calls() {
+        let calls = [
+            ("message", "It has sent a message. `kind` names a `frame_kind`."),
+            ("write", "It has handed a record to its disk, where that is not durable yet."),
+            ("answer", "It has answered a client."),
+            ("timer", "It has handled its timer."),
+        ];
+        section("Calls of a node, for `when = { call = … }`", &rows(&calls, |call| *call), out)?;
     }
     section("Facts, for expectations", &rows(&words.facts, |row| (row.name, row.doc)), out)?;
     let invariants: Vec<_> = words.all_invariants().collect();

@@ -1,4 +1,4 @@
-//! What programs, or the hosts of a turmoil test, have survived: a table of its services against the situations that random drills try.
+//! What programs, state machines or the hosts of a turmoil test have survived: a table of its services against the situations that random drills try.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use crate::model::ordering::OrderByKey;
 use crate::model::record::basis::FAULTS;
 use crate::model::scenario::{FuzzOptions, MEETS_WORK, MustJudge};
 use crate::model::text::say::{counted, time};
-use crate::running::fuzz::{Age, Control, Pair, Rota};
+use crate::running::fuzz::{Age, CellPlan, Control, Rota};
 
 /// An identity that quotes a varying message would otherwise save a drill for each seed.
 const EXAMPLES_MAX: usize = 8;
@@ -27,6 +27,11 @@ pub(crate) struct Survival {
     pub(crate) cells: Vec<Cell>,
     /// The drills that belong to no cell, because they mix faults.
     pub(crate) mixed: Counts,
+    /// How many ordered pairs of faults the file allows, and the positions of those whose faults both had an effect in a drill.
+    #[serde(default)]
+    pairs: usize,
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    tried_pairs: BTreeSet<usize>,
     /// The `time_limit`, if long faults were shortened to fit it.
     pub(crate) shortened_to_us: Option<u64>,
     /// The dependencies without steady requests in the survey.
@@ -337,14 +342,17 @@ impl Cell {
 
 impl Survival {
     /// `play` plays these controls, and returns their results.
-    pub(crate) fn new(rota: Rota<'_>, play: impl FnOnce(BTreeSet<Control>) -> Vec<ControlResult>) -> Self {
-        let pairs = rota.pairs();
-        let needed_by = |pair: &Pair| if pair.obstacle.is_none() { rota.controls(pair) } else { Vec::new() };
-        let needed: Vec<_> = pairs.iter().map(needed_by).collect();
+    pub(crate) fn of_programs(
+        rota: Rota<'_>,
+        play: impl FnOnce(BTreeSet<Control>) -> Vec<ControlResult>,
+    ) -> Self {
+        let plans = rota.cells();
+        let needed_by =
+            |plan: &CellPlan| if plan.obstacle.is_none() { rota.controls(plan) } else { Vec::new() };
+        let needed: Vec<_> = plans.iter().map(needed_by).collect();
         let controls = play(needed.iter().flatten().flatten().cloned().collect());
 
-        let point_names = pairs.iter().map(|pair| rota.point_names(pair));
-        let mut survival = Self::of_pairs(&pairs, point_names, rota.schedule().1.length());
+        let mut survival = Self::new(rota, &plans);
         for (cell, lists) in survival.cells.iter_mut().zip(&needed) {
             let unnoticed = |list: &Vec<Control>| {
                 let mut results = controls.iter().filter(|result| list.contains(&result.control));
@@ -412,27 +420,34 @@ impl Survival {
         })
     }
 
-    pub(crate) fn of_pairs(
-        pairs: &[Pair],
-        point_names: impl Iterator<Item = Vec<String>>,
-        round: u64,
-    ) -> Self {
-        let cell = |(pair, point_names): (&Pair, Vec<String>)| Cell {
-            service: pair.service.clone(),
-            situation: pair.situation(),
+    /// The table before any drill.
+    pub(crate) fn new(rota: Rota<'_>, plans: &[CellPlan]) -> Self {
+        if plans.is_empty() {
+            return Self::default();
+        }
+
+        let cell = |plan: &CellPlan| Cell {
+            service: plan.service.clone(),
+            situation: plan.situation(),
             counts: Counts::default(),
-            points: Some(pair.points).filter(|points| *points > 0),
+            points: Some(plan.points).filter(|points| *points > 0),
             tried_points: BTreeSet::new(),
-            point_names,
-            obstacle: pair.obstacle.map(str::to_owned),
+            point_names: rota.point_names(plan),
+            obstacle: plan.obstacle.map(str::to_owned),
             unnoticed: None,
-            spared_sharer: pair.spared_sharer.clone(),
+            spared_sharer: plan.spared_sharer.clone(),
             doubts: BTreeSet::new(),
             example: None,
             further_examples: Vec::new(),
         };
 
-        Self { round, cells: pairs.iter().zip(point_names).map(cell).collect(), ..Self::default() }
+        let (_, schedule) = rota.schedule();
+        Self {
+            round: schedule.length(),
+            cells: plans.iter().map(cell).collect(),
+            pairs: rota.count_pairs(),
+            ..Self::default()
+        }
     }
 
     pub(crate) const fn is_empty(&self) -> bool {
@@ -449,6 +464,10 @@ impl Survival {
         }
 
         let has_failed = tested.failure.is_some() && tested.void.is_none();
+        if has_failed || Doubt::of(tested).is_none() {
+            self.tried_pairs.extend(tested.fault_pair);
+        }
+
         let Some(attempt) = &tested.attempt else {
             let has_no_witness =
                 !self.controls.is_empty() && self.controls.iter().all(|result| !result.noticed);
@@ -478,6 +497,11 @@ impl Survival {
     pub(super) fn merge(&mut self, other: Self) {
         self.round = self.round.max(other.round);
         self.mixed.merge(other.mixed);
+        // Positions in another list mean other pairs.
+        if self.pairs == 0 || self.pairs == other.pairs {
+            self.pairs = other.pairs;
+            self.tried_pairs.extend(other.tried_pairs);
+        }
         for result in other.controls {
             if !self.controls.contains(&result) {
                 self.controls.push(result);
@@ -528,6 +552,13 @@ impl Survival {
                 "Cells that are partly tried go on with their next points in each further round of {} seeds. \
                  The page of --report and the JSON report name the points.",
                 self.round
+            ));
+        }
+        if self.pairs > 0 {
+            caveats.push(format!(
+                "Pairs of faults: {} of {} were tried. More seeds try more.",
+                self.tried_pairs.len(),
+                self.pairs
             ));
         }
         caveats.extend(self.age.iter().map(describe_age));

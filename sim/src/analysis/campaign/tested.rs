@@ -73,6 +73,8 @@ pub struct Tested {
     pub(crate) storage: Option<StorageFaults>,
     /// `None` unless its drill tried one situation.
     pub(crate) attempt: Option<Attempt>,
+    /// The position of the pair of faults that its drill has tried, if both had an effect.
+    pub(crate) fault_pair: Option<usize>,
 }
 
 /// A drill's attempt at one cell of the table of situations.

@@ -235,6 +235,12 @@ fn simpler(scenario: &DrillSpec, verbs: &[&'static Verb]) -> Vec<Edit<DrillSpec>
         edits.push(Box::new(move |scenario| {
             (scenario.steps[ix].each_time, scenario.steps[ix].until) = (false, None);
         }));
+        // The fix of a bug often changes what comes before a call.
+        if Breakpoint::of_step(step).is_some_and(|breakpoint| breakpoint.filter.follows.is_some()) {
+            edits.push(Box::new(move |scenario| {
+                Breakpoint::edit(&mut scenario.steps[ix], |it| it.filter.follows = None)
+            }));
+        }
         if Breakpoint::of_step(step).is_some() {
             edits.push(Box::new(move |scenario| Breakpoint::edit(&mut scenario.steps[ix], |it| it.nth = 1)));
         }

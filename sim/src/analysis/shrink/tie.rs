@@ -100,6 +100,7 @@ mod tests {
     #[test]
     fn a_step_with_a_delay_is_tied_to_the_request_that_it_has_struck() {
         let call = |number: u64, label: &str| Call {
+            follows: None,
             at_us: number * 500_000,
             host: 0,
             operation: Operation::Sync,

@@ -141,6 +141,7 @@ impl From<&Scenario> for DrillSpec {
             may_run_longer: false,
             input_seed: None,
             purpose: None,
+            fault_pair: None,
             secrets_of_nodes: crate::model::text::Secrets::default(),
             resumes: None,
             shared_until: None,

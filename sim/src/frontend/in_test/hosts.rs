@@ -1,10 +1,10 @@
 //! The driver of a test. Its hosts are in the test's code, so files need not list them, and cannot have others.
 
 use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
-use firedrill_world::{HostIx, Instant};
+use firedrill_world::HostIx;
 
 use super::engine::Engine;
 use super::test::Test;
@@ -14,16 +14,13 @@ use crate::model::scenario::stack::FaultVerb;
 use crate::model::scenario::{
     Dialect, DrillSpec, Fact, FuzzOptions, Host, InFuzz, Pattern, Subject, Verb, Window, input_seed_in,
 };
-use crate::running::drill::{Driver, Options, Random, Unplayed};
-use crate::running::fuzz::{Aims, TestPairs, TestRota, TestWork, Timed, confine};
+use crate::running::drill::{Driver, Options, Play, Unplayed, words_for_drawing};
+use crate::running::fuzz::{Rota, Survey, TestRules, drawn, is_drawn};
 use crate::running::stop::{SharedFlag, Stop};
 use crate::running::system::Apart;
 
 /// The drills whose log lines a campaign aims at, beside the run without faults.
 const SURVEY_DRILLS: u64 = 3;
-
-/// A scenario as text, and its run without faults.
-type CalmRun = (String, Arc<Record>);
 
 /// A driver with the hosts of one test.
 #[derive(Clone)]
@@ -32,26 +29,9 @@ pub(super) struct OfTest<D> {
     pub(super) test: Arc<Test>,
     /// The test's own scenario. It leaves out the input seed, so that the shards of a campaign have the same file.
     pub(super) own_text: Arc<str>,
-    /// The last run without faults. The table and the generator of a campaign both need it.
-    pub(super) calm_run: Arc<Mutex<Option<CalmRun>>>,
 }
 
 impl<D: Engine> OfTest<D> {
-    /// If that run cannot be played, neither can the first random drill, which reports it.
-    fn calm_run(&self, like: &DrillSpec) -> Arc<Record> {
-        let calm = without_faults(like);
-        let text = calm.to_toml("");
-
-        let mut known = self.calm_run.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some((_, run)) = known.as_ref().filter(|(other, _)| *other == text) {
-            return Arc::clone(run);
-        }
-
-        let run = Arc::new(self.judge(&calm, Options::TOLD, &Stop::default()).unwrap_or_default());
-        *known = Some((text, Arc::clone(&run)));
-        run
-    }
-
     /// The test as another input seed makes it.
     fn test_with(&self, input_seed: Option<u64>) -> Arc<Test> {
         if input_seed == self.test.input_seed {
@@ -82,32 +62,11 @@ impl<D: Engine> OfTest<D> {
 
     /// The verbs that the test allows, and that have something to act on.
     fn verbs(&self, like: &DrillSpec) -> Vec<&'static Verb> {
-        let mut verbs = Timed::possible(&D::dialect(), like.hosts.len(), self.targets(like).len());
+        let mut verbs = possible_verbs(&D::dialect(), like.hosts.len(), self.targets(like).len());
         if let Some(faults) = &self.test.faults {
             verbs.retain(|verb| faults.iter().any(|fault| fault == verb.name));
         }
         verbs
-    }
-
-    /// Collects the lines of a run without faults, and of a few with them: recovery has lines of its own.
-    fn aims(&self, timed: &Timed, calm: &Record, options: &FuzzOptions) -> Aims {
-        let mut aims = Aims::new(
-            self.clients(&timed.like),
-            self.test.loses_power,
-            self.situations(&timed.like, options),
-        );
-        aims.learn(&timed.like, &calm.story);
-
-        for seed in 0..SURVEY_DRILLS {
-            // Its verdict does not matter, so it need not wait for a client that hangs.
-            let drill = DrillSpec { settle_within: Some(Duration::from_secs(1)), ..timed.draw(seed) };
-            if let Ok(run) =
-                self.judge(&drill, Options { story: true, ..Options::default() }, &Stop::default())
-            {
-                aims.learn(&drill, &run.story);
-            }
-        }
-        aims
     }
 
     /// When the last client ended; the time limit if there is none.
@@ -193,57 +152,42 @@ impl<D: Engine> Driver for OfTest<D> {
         verbs.filter_map(|verb| FaultVerb::common(verb.name)).collect()
     }
 
-    fn situations(&self, like: &DrillSpec, options: &FuzzOptions) -> TestPairs {
+    fn survey(&self, like: &DrillSpec, tuning: &FuzzOptions, _play: Play<'_>) -> Option<Survey> {
+        let calm = DrillSpec { steps: Vec::new(), expects: Vec::new(), ..like.clone() };
+        // If that run cannot be played, neither can the first random drill, which reports it.
+        let run = self.judge(&calm, Options::TOLD, &Stop::default()).unwrap_or_default();
+
+        let rules = TestRules {
+            clients: self.clients(like),
+            spared: self.spared(like),
+            verbs: self.verbs(like).iter().map(|verb| verb.id()).collect(),
+            loses_power: self.test.loses_power && self.test.aims,
+            has_points: self.test.aims,
+            is_limited: self.test.limits_random_faults,
+            end: self.end_of(like, &run),
+        };
+        let words = words_for_drawing(self);
+        let rota = Rota { like, words: &words, tuning, survey: None };
+        let survey = Survey::of_test(rota, rules, &run);
         if !self.test.aims {
-            return TestPairs::default();
+            return Some(survey);
         }
 
-        let mut verbs = self.verbs(like);
-        verbs.retain(|verb| options.draws(verb.id()));
-        let rota = TestRota {
-            like,
-            words: &D::dialect(),
-            verbs: &verbs,
-            targets: &self.targets(like),
-            clients: &self.clients(like),
-            loses_power: self.test.loses_power,
-            work: &TestWork::new(&self.calm_run(like).calls),
+        // A recovery has lines of its own. The verdicts of these drills do not matter, so they need not wait for a client that hangs.
+        let play = |seed| {
+            let drill = drawn(seed, &words, Some(&calm), tuning, Some(&survey));
+            let drill = DrillSpec { settle_within: Some(Duration::from_secs(1)), ..drill };
+            self.judge(&drill, Options { story: true, ..Options::default() }, &Stop::default()).ok()
         };
-        rota.pairs()
-    }
-
-    fn random_with(&self, like: Option<&DrillSpec>, options: FuzzOptions) -> Random {
-        let like = like.expect("the back end of a test has a usual file");
-        let calm = without_faults(like);
-        let run = self.calm_run(like);
-        let end = self.end_of(like, &run);
-        let mut verbs = self.verbs(like);
-        verbs.retain(|verb| options.draws(verb.id()));
-        let traffic =
-            run.passages.iter().copied().filter(|packet| packet.sent <= Instant::ZERO.after(end)).collect();
-        let targets = self.targets(like);
-        let intensity = options.intensity;
-        let is_limited = self.test.limits_random_faults;
-        let words = self.own_dialect();
-        let work = TestWork::new(&run.calls);
-        let timed = Timed { like: calm, words, verbs, targets, intensity, traffic, work, end, is_limited };
-        let timed = timed.without_idle_verbs(self.test.aims);
-        let aims = self.test.aims.then(|| self.aims(&timed, &run, &options));
-
-        // Faults of links follow the traffic, and have yet to be moved to the targets.
-        let only_targets = FuzzOptions { targets: options.targets, ..FuzzOptions::default() };
-        Box::new(move |seed| {
-            let mut drill = aims.as_ref().map_or_else(|| timed.draw(seed), |aims| aims.draw(&timed, seed));
-            if only_targets.is_confined() {
-                confine(&mut drill, &only_targets, &timed.words);
-            }
-            drill
-        })
+        let runs: Vec<Record> = (0..SURVEY_DRILLS).filter_map(play).collect();
+        Some(survey.with_reactions(Rota { survey: Some(&survey), ..rota }, &runs))
     }
 }
 
-fn without_faults(like: &DrillSpec) -> DrillSpec {
-    DrillSpec { steps: Vec::new(), expects: Vec::new(), ..like.clone() }
+/// The verbs that have something to act on in a test with so many hosts, of which so many may be killed.
+pub(super) fn possible_verbs(words: &Dialect, hosts: usize, targets: usize) -> Vec<&'static Verb> {
+    let has_object = |verb: &Verb| if verb.id().harms_host() { targets > 0 } else { hosts > 1 };
+    words.verbs.iter().copied().filter(|verb| is_drawn(verb, words) && has_object(verb)).collect()
 }
 
 /// A scenario without steps is never played by `fuzz`, so what it forbids has to hold in the random drills.

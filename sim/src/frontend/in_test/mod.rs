@@ -37,7 +37,6 @@ use crate::model::scenario::{Action, DrillSpec, SEEDS_UNMEASURED, input_seed_in}
 use crate::model::seeds::{SEEDS_VAR, Seeds};
 use crate::model::verdict::Waivers;
 use crate::running::drill::{Driver, Options, parting};
-use crate::running::fuzz::Timed;
 pub use crate::running::pool::{SentOptions, SentRecord};
 use crate::running::stop::Stop;
 
@@ -74,8 +73,7 @@ impl<D: Engine> Player<D> {
         let text = format!("name = \"test\"\nabout = {about}\ntime_limit = {limit}\n{}\n", test.scenario);
         test.input_seed.into_iter().for_each(announce_input_seed);
         let file = place.findings().join("test.toml");
-        let driver =
-            OfTest { driver, test: Arc::new(test), own_text: text.as_str().into(), calm_run: Arc::default() };
+        let driver = OfTest { driver, test: Arc::new(test), own_text: text.as_str().into() };
         let nothing = |_: &Path| Err(io::ErrorKind::NotFound.into());
         let scenario = match driver.read(&text, &file, &nothing) {
             Ok(scenario) => scenario,
@@ -404,7 +402,7 @@ fn check<D: Driver>(test: &Test) -> Result<(), String> {
     }
     let targets =
         test.hosts.iter().filter(|name| !test.clients.contains(name) && !test.spared.contains(name)).count();
-    let possible = Timed::possible(&D::dialect(), test.hosts.len(), targets);
+    let possible = hosts::possible_verbs(&D::dialect(), test.hosts.len(), targets);
     let Some(faults) = &test.faults else { return Ok(()) };
     let known = || list(possible.iter().map(|verb| verb.name));
     match faults.iter().find(|fault| possible.iter().all(|verb| verb.name != *fault)) {

@@ -146,6 +146,9 @@ pub(crate) struct Call {
     /// The request of a built-in client that was in flight, unless there were several.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) during: Option<InFlight>,
+    /// For a request or a reply, the kind of the previous one between the same two ends. For a state machine, the input that it has handled.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) follows: Option<String>,
 }
 
 /// One request of `[visit]` or `[jobs]`.
@@ -162,7 +165,12 @@ impl Call {
     pub(crate) fn fits(&self, breakpoint: &Breakpoint) -> bool {
         let request = self.exchange.as_ref().map(|(_, request)| request);
         let has_kind = breakpoint.filter.request.as_ref().is_none_or(|wanted| Some(wanted) == request);
-        breakpoint.watches(HostIx(self.host), self.operation) && breakpoint.matches(&self.object) && has_kind
+        let has_context = breakpoint.filter.follows.is_none() || breakpoint.filter.follows == self.follows;
+
+        breakpoint.watches(HostIx(self.host), self.operation)
+            && breakpoint.matches(&self.object)
+            && has_kind
+            && has_context
     }
 
     pub(crate) fn is_during(&self, label: &str) -> bool {

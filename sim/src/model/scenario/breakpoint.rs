@@ -1,4 +1,4 @@
-//! Breakpoints: a step waits for a system call, for the nth line of a log, or for a barrier of a turmoil test.
+//! Breakpoints: a step waits for a system call, for the nth line of a log, for a barrier of a turmoil test, or for a step of a state machine.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use super::scene::{Scene, within_limit};
 use crate::model::file::{Fields, Key, Kind, Problems, Span, Table, Value, Written, key};
 use crate::model::text::say;
 
-const CALL: &str = "call";
+pub(super) const CALL: &str = "call";
 pub(crate) const LOG: &str = "log";
 pub(super) const BARRIER: &str = "barrier";
 const KIND: &str = "kind";
@@ -21,6 +21,12 @@ const FOLLOWS: &str = "follows";
 const GAP_MIN: &str = "gap_min";
 const GAP_MAX: &str = "gap_max";
 
+/// What a state machine does in answer to an input.
+const MACHINE_OUTPUTS: [Operation; 4] =
+    [Operation::Any, Operation::Message, Operation::Write, Operation::Answer];
+/// The values of `follows` for a state machine: the inputs that it handles.
+const MACHINE_INPUTS: [&str; 6] = ["boot", "timer", "message", "request", "write", "stop"];
+
 /// `when = { … }` of a breakpoint.
 #[doc(hidden)]
 pub const BREAKPOINT: &[Key] = &[
@@ -28,10 +34,11 @@ pub const BREAKPOINT: &[Key] = &[
         CALL,
         Kind::choice(&[
             "any", "write", "sync", "create", "rename", "remove", "truncate", "answer", "send", "request",
-            "reply", "clock",
+            "reply", "clock", "message", "timer",
         ]),
         "Suspends a program right after a system call of this kind, or during a sync. `answer` is a send on \
-         a connection that the program accepted. For `request`, `reply` and `clock`, see [Breakpoints](stacks.md#breakpoints).",
+         a connection that the program accepted. For `request`, `reply` and `clock`, see [Breakpoints](stacks.md#breakpoints). \
+         A state machine has `message` (it has sent one), `write` (its record is not durable yet), `answer` and `timer`.",
     ),
     key(LOG, Kind::TEXT, "Instead of `call`: waits for a program to print a line that contains this text."),
     key(
@@ -53,7 +60,7 @@ pub const BREAKPOINT: &[Key] = &[
         KIND,
         Kind::TEXT,
         "For `request` and `reply`: the kind of the request, such as \"POST /orders/*/pay\". For a call on a file: the last two parts of its path, \
-         with `*` for each word that has a digit, such as \"wal/*.log\".",
+         with `*` for each word that has a digit, such as \"wal/*.log\". For `message`: its `frame_kind`.",
     ),
     key(
         PLACE,
@@ -63,7 +70,9 @@ pub const BREAKPOINT: &[Key] = &[
     key(
         FOLLOWS,
         Kind::TEXT,
-        "For `clock`: the last system call that the thread has made, such as \"epoll_wait\".",
+        "For `clock`: the last system call that the thread has made, such as \"epoll_wait\". For `request` and `reply`: the previous \
+         kind of request from the same host to that port. For a state machine: the input that it has handled, which is \"boot\", \"timer\", \
+         \"message\", \"request\", \"write\" or \"stop\".",
     ),
     key(
         DURING,
@@ -118,11 +127,13 @@ pub enum Operation {
     /// A host of a turmoil test has opened a stream that can have faults. No step can wait for that.
     #[doc(hidden)]
     Connect,
+    Message,
+    Timer,
 }
 
 impl Operation {
     /// In the order of the words of `call`.
-    const CALLS: [Self; 12] = [
+    const CALLS: [Self; 14] = [
         Self::Any,
         Self::Write,
         Self::Sync,
@@ -135,6 +146,8 @@ impl Operation {
         Self::Request,
         Self::Reply,
         Self::Clock,
+        Self::Message,
+        Self::Timer,
     ];
 
     pub(crate) fn name(self) -> &'static str {
@@ -143,7 +156,7 @@ impl Operation {
     }
 
     pub(crate) const fn is_on_network(self) -> bool {
-        matches!(self, Self::Answer | Self::Send | Self::Request | Self::Reply)
+        matches!(self, Self::Answer | Self::Send | Self::Request | Self::Reply | Self::Message)
     }
 
     /// Whether it is one end of an exchange between two hosts.
@@ -153,7 +166,21 @@ impl Operation {
 
     /// Whether it is a system call that changes a file or sends data. `any` stands for these.
     pub(crate) const fn is_output(self) -> bool {
-        !matches!(self, Self::Log | Self::Request | Self::Reply | Self::Clock | Self::Barrier | Self::Connect)
+        !matches!(
+            self,
+            Self::Log
+                | Self::Request
+                | Self::Reply
+                | Self::Clock
+                | Self::Barrier
+                | Self::Connect
+                | Self::Timer
+        )
+    }
+
+    /// Whether it is a step of a host's own work: an output, a barrier or a timer.
+    pub(crate) const fn is_step(self) -> bool {
+        self.is_output() || matches!(self, Self::Barrier | Self::Timer)
     }
 
     pub(crate) const fn is_on_file(self) -> bool {
@@ -167,13 +194,15 @@ impl Operation {
             Self::Barrier => BARRIER,
             Self::Answer | Self::Send | Self::Request | Self::Reply | Self::Connect => "port",
             Self::Clock => FOLLOWS,
+            Self::Message => KIND,
             Self::Any
             | Self::Write
             | Self::Sync
             | Self::Create
             | Self::Rename
             | Self::Remove
-            | Self::Truncate => "file",
+            | Self::Truncate
+            | Self::Timer => "file",
         }
     }
 
@@ -188,6 +217,11 @@ impl Operation {
             Self::Request => format!("has sent {request} to port {object}, where it is not yet read"),
             Self::Reply => format!("has written the reply to {request} on port {object}"),
             Self::Clock => format!("is between two readings of the clock after {object}"),
+            Self::Message => format!("has sent `{object}`"),
+            Self::Timer => "has handled its timer".to_owned(),
+            // A state machine has neither files nor ports.
+            Self::Write if object.is_empty() => "has begun a write".to_owned(),
+            Self::Answer if object.is_empty() => "has answered a client".to_owned(),
             Self::Write => format!("has written to {object}"),
             Self::Sync => format!("is syncing {object}"),
             Self::Create => format!("has created {object}"),
@@ -221,6 +255,9 @@ pub(crate) struct CallFilter {
     /// The request of a built-in client that has to be in flight.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) during: Option<String>,
+    /// As [`Call::follows`](crate::model::record::Call::follows).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) follows: Option<String>,
     /// Whether it counts the calls of the set-up, before their program is ready.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) first_start: bool,
@@ -239,7 +276,7 @@ impl CallFilter {
 
     fn read(fields: &Fields<'_>, operation: Operation, problems: &mut Problems) -> Self {
         let fits = |key: &str| match key {
-            KIND => operation.is_of_exchange() || operation.is_on_file(),
+            KIND => operation.is_of_exchange() || operation.is_on_file() || operation == Operation::Message,
             PLACE => operation.is_of_exchange() && fields.entry(KIND).is_none(),
             _ => operation != Operation::Log,
         };
@@ -254,7 +291,11 @@ impl CallFilter {
                 .help("remove it");
         }
 
-        let kind = fields.text(KIND, problems).map(str::to_owned);
+        // Some operations have one of these keys as their object.
+        let mut text =
+            |key| if key == operation.key() { None } else { fields.text(key, problems).map(str::to_owned) };
+        let follows = text(FOLLOWS);
+        let kind = text(KIND);
         let (file_kind, request_kind) = if operation.is_on_file() { (kind, None) } else { (None, kind) };
         let place = fields.count(PLACE, problems).and_then(|place| u16::try_from(place).ok());
         let gap_min = fields.duration(GAP_MIN, problems);
@@ -268,7 +309,7 @@ impl CallFilter {
         let request = request_kind.map(RequestKind::Decoded).or(place.map(RequestKind::Place));
         let during = fields.text(DURING, problems).map(str::to_owned);
         let first_start = fields.bool(FIRST_START, problems).unwrap_or(false);
-        Self { request, file_kind, during, first_start, gap_min, gap_max }
+        Self { request, file_kind, during, follows, first_start, gap_min, gap_max }
     }
 }
 
@@ -366,9 +407,17 @@ impl Breakpoint {
         self
     }
 
-    /// Whether it waits for one kind of request or of file, or for a call in one request of a client.
+    /// Whether it waits for one kind of request, file or message, or for a call in one request of a client.
     pub(crate) const fn names_kind(&self) -> bool {
-        self.filter.request.is_some() || self.filter.file_kind.is_some() || self.filter.during.is_some()
+        // A fix may well send the same message after another input, as when a vote waits for its write.
+        let names_message = matches!(self.operation, Operation::Message)
+            && !self.object.is_empty()
+            && self.filter.follows.is_none();
+
+        self.filter.request.is_some()
+            || self.filter.file_kind.is_some()
+            || self.filter.during.is_some()
+            || names_message
     }
 
     /// Whether a step waits for a call in the set-up.
@@ -380,6 +429,10 @@ impl Breakpoint {
     pub(crate) fn other_kind(&self, object: &str, request: Option<&RequestKind>) -> Option<String> {
         if let Some(wanted) = &self.filter.file_kind {
             return Some(file_kind(object)).filter(|kind| kind != wanted);
+        }
+
+        if self.operation == Operation::Message {
+            return (!self.matches(object)).then(|| object.to_owned());
         }
 
         match (&self.filter.request, request) {
@@ -431,9 +484,10 @@ impl Breakpoint {
             None => Operation::Log,
         };
         let own = operation.key();
+        let may_follow = operation.is_of_exchange() || MACHINE_OUTPUTS.contains(&operation);
         for other in [LOG, BARRIER, "file", "port", FOLLOWS]
             .into_iter()
-            .filter(|key| *key != own)
+            .filter(|key| *key != own && !(*key == FOLLOWS && may_follow))
             .filter_map(|key| fields.entry(key))
         {
             problems
@@ -469,13 +523,54 @@ impl Breakpoint {
         })
     }
 
+    /// Reports what a back end could never hit. `table` is what the breakpoint was read from.
+    pub(super) fn check_fits(&self, table: &Table, is_of_machine: bool, problems: &mut Problems) {
+        let mut refuse = |key: &str, problem: String, help: &str| {
+            if let Some(entry) = table.get(key) {
+                problems.add(entry.key_span, problem, "this would never come").help(help);
+            }
+        };
+        let call = self.operation.name();
+
+        if !is_of_machine {
+            if matches!(self.operation, Operation::Message | Operation::Timer) {
+                refuse(
+                    CALL,
+                    format!("only a state machine has the call `{call}`"),
+                    "wait for `send`, `answer` or a `log` line",
+                );
+            } else if self.filter.follows.is_some() && MACHINE_OUTPUTS.contains(&self.operation) {
+                refuse(FOLLOWS, format!("`{FOLLOWS}` does not go with `{call}`"), "remove it");
+            }
+            return;
+        }
+
+        if self.operation != Operation::Timer && !MACHINE_OUTPUTS.contains(&self.operation) {
+            refuse(
+                CALL,
+                format!("a state machine has no call `{call}`"),
+                "wait for `message`, `write`, `answer`, `timer` or `any`",
+            );
+        }
+        for key in ["file", "port", PLACE, DURING, FIRST_START] {
+            refuse(key, format!("the calls of a state machine have no `{key}`"), "remove it");
+        }
+        if self.operation != Operation::Message {
+            refuse(KIND, format!("of a state machine's calls, only `message` has a `{KIND}`"), "remove it");
+        }
+        if let Some(input) = self.filter.follows.as_deref().filter(|input| !MACHINE_INPUTS.contains(input)) {
+            let help = format!("write one of {}", crate::model::file::list(MACHINE_INPUTS.into_iter()));
+            refuse(FOLLOWS, format!("a state machine has no input `{input}`"), &help);
+        }
+    }
+
     pub(super) fn written<'n>(&self, name: impl Fn(HostIx) -> &'n str) -> Written {
         let Self { operation, object, filter, nth, from, on } = self;
         let request = filter.request.as_ref().map(|request| match request {
             RequestKind::Decoded(kind) => (KIND, Written::text(kind)),
             RequestKind::Place(place) => (PLACE, Written::number(u64::from(*place))),
         });
-        let object = match operation.is_on_network() {
+        let object = match operation.key() == "port" {
             true => Written::Atom(object.clone()),
             false => Written::text(object),
         };
@@ -489,6 +584,7 @@ impl Breakpoint {
                 .then_some((operation.key(), object)),
             request,
             filter.file_kind.as_ref().map(|kind| (KIND, Written::text(kind))),
+            filter.follows.as_ref().map(|previous| (FOLLOWS, Written::text(previous))),
             filter.during.as_ref().map(|request| (DURING, Written::text(request))),
             filter.first_start.then(|| (FIRST_START, Written::Atom("true".to_owned()))),
             filter.gap_min.map(|gap| (GAP_MIN, Written::duration(gap))),
@@ -506,6 +602,12 @@ impl Breakpoint {
             "what" if self.operation == Operation::Any => Some(CALL.to_owned()),
             "what" if self.operation == Operation::Clock => Some("repeated clock reading".to_owned()),
             "what" => Some(self.operation.name().to_owned()),
+            KIND if self.operation == Operation::Message => {
+                (!self.object.is_empty()).then(|| format!("`{}`", self.object))
+            }
+            FOLLOWS if self.operation != Operation::Clock => {
+                self.filter.follows.as_ref().map(|previous| format!("`{previous}`"))
+            }
             KIND => self.filter.request.as_ref().map(|request| match request {
                 RequestKind::Decoded(kind) => format!("`{kind}`"),
                 RequestKind::Place(place) => format!("in place {place}"),

@@ -26,6 +26,8 @@ pub struct Dialect {
 pub struct Capabilities {
     /// Its nodes are machines that run programs. Files can have services, checks and commands.
     pub programs: bool,
+    /// Its nodes are state machines on the event simulator, which sees their messages, writes and timers.
+    pub machines: bool,
     /// Its nodes report their system calls. Steps can wait for one, and campaigns aim their faults at them.
     pub breakpoints: bool,
     /// Steps can wait for the nth line of a log.
@@ -40,11 +42,29 @@ impl Capabilities {
     /// Those of the simulated Linux.
     pub const LINUX: Self = Self {
         programs: true,
+        machines: false,
         breakpoints: true,
         counts_lines: true,
         catches_panics: false,
         input_seeds: false,
     };
+
+    /// Those of the event simulator.
+    pub(crate) const MACHINES: Self = Self {
+        programs: false,
+        machines: true,
+        breakpoints: false,
+        counts_lines: false,
+        catches_panics: false,
+        input_seeds: false,
+    };
+}
+
+impl Dialect {
+    /// Whether steps can wait for the calls of a state machine. An event that the system has named `call` takes precedence.
+    pub(crate) fn has_machine_calls(&self) -> bool {
+        self.capabilities.machines && self.event(super::breakpoint::CALL).is_none()
+    }
 }
 
 impl From<Vocabulary> for Dialect {

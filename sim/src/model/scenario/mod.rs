@@ -138,7 +138,7 @@ impl DrillSpec {
 #[doc(hidden)]
 pub use header::with_backend;
 pub(crate) use shared_boot::{SEEDS_A_BOOT, SEEDS_A_SETUP, SHARED_BOOT, shared_boot, shared_luck};
-pub(crate) use spec::{Purpose, ServiceCall};
+pub(crate) use spec::{FaultPair, Purpose, ServiceCall};
 pub(crate) use words::{MEETS_WORK, WORK_LIMIT};
 #[doc(hidden)]
 pub use workload::Workload;

@@ -197,6 +197,7 @@ pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) 
         in_fuzz: header.demands.in_fuzz,
         may_run_longer: top.entry("time_limit").is_none(),
         purpose: None,
+        fault_pair: None,
         secrets_of_nodes,
         files: files.files.clone(),
     })

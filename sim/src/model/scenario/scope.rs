@@ -46,8 +46,11 @@ impl Scope<'_> {
                 .help("wait for a `call` or a `log` line instead");
             return None;
         }
-        if self.words.capabilities.counts_lines && Breakpoint::is_in(table) {
-            return Breakpoint::read(table, place, self, problems).map(Trigger::Breakpoint);
+        let is_of_machine = self.words.has_machine_calls() && table.get(super::breakpoint::CALL).is_some();
+        if is_of_machine || self.words.capabilities.counts_lines && Breakpoint::is_in(table) {
+            let breakpoint = Breakpoint::read(table, place, self, problems)?;
+            breakpoint.check_fits(table, is_of_machine, problems);
+            return Some(Trigger::Breakpoint(breakpoint));
         }
         pattern(table, place, self, problems).map(Trigger::Event)
     }

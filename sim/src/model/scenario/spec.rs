@@ -75,6 +75,8 @@ pub struct DrillSpec {
     pub(crate) may_run_longer: bool,
     /// `None` unless it is a random drill of one situation.
     pub(crate) purpose: Option<Purpose>,
+    /// `None` unless it is a random drill of a pair of faults.
+    pub(crate) fault_pair: Option<FaultPair>,
     /// The secrets of programs that form no stack. A stack has its own.
     pub(crate) secrets_of_nodes: Secrets,
     /// What was read.
@@ -104,6 +106,16 @@ pub(crate) struct Purpose {
     pub(crate) calls: Vec<ServiceCall>,
     /// The breakpoint of each strike, with the position of its point among those of the cell.
     pub(crate) points: Vec<(Breakpoint, usize)>,
+}
+
+/// The pair of faults that a random drill tries. Files do not record it.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct FaultPair {
+    /// Its position among all pairs of the campaign.
+    pub(crate) position: usize,
+    /// The names of the two verbs.
+    pub(crate) first: &'static str,
+    pub(crate) second: &'static str,
 }
 
 /// Two services, of which one sends requests to the other.

@@ -97,6 +97,8 @@ pub(crate) struct Properties {
     pub(crate) cuts_power: bool,
     /// Whether writes fail or are not stored while it lasts.
     pub(crate) fails_writes: bool,
+    /// Whether work goes on while it lasts, only later or in smaller pieces.
+    pub(crate) only_slows: bool,
     /// The verb that stands for it in the identity of a failure.
     pub(crate) counts_as: Option<VerbId>,
 }
@@ -110,6 +112,7 @@ const OTHER: Properties = Properties {
     endangers_data: false,
     cuts_power: false,
     fails_writes: false,
+    only_slows: false,
     counts_as: None,
 };
 const NO_FAULT: Properties = Properties { consent: Consent::Never, ..OTHER };
@@ -187,22 +190,22 @@ table! {
     Isolate "isolate" => PARTITION,
     Cut "cut" => PARTITION,
     Hold "hold" => PARTITION,
-    Link "link" => LINKS,
+    Link "link" => Properties { only_slows: true, ..LINKS },
     CorruptFrames "corrupt_frames" => Properties { consent: Consent::CorruptMessages, ..LINKS },
     ReplayFrames "replay_frames" => Properties { ending: Ending::AtOnce, consent: Consent::ReplayedMessages, ..LINKS },
     Reset "reset" => Properties { ending: Ending::AtOnce, ..STREAMS },
     ResetMidMessage "reset_mid_message" => STREAMS,
     HalfOpen "half_open" => Properties { ending: Ending::AtOnce, ..STREAMS },
-    DelayConnection "delay_connection" => STREAMS,
-    ShortReads "short_reads" => STREAMS,
-    ShortWrites "short_writes" => STREAMS,
+    DelayConnection "delay_connection" => Properties { only_slows: true, ..STREAMS },
+    ShortReads "short_reads" => Properties { only_slows: true, ..STREAMS },
+    ShortWrites "short_writes" => Properties { only_slows: true, ..STREAMS },
     DnsFailure "dns_failure" => Properties { victim: Victim::Host, ending: Ending::LiftedOrGivesUp, ..LINKS },
     Kill "kill" => Properties { ending: Ending::Restart, ..POWER },
     Restart "restart" => Properties { consent: Consent::Never, counts_as: Some(VerbId::Kill), ..POWER },
     Crash "crash" => EXIT,
     Stop "stop" => EXIT,
     Pause "pause" => PROCESS,
-    Starve "starve" => PROCESS,
+    Starve "starve" => Properties { only_slows: true, ..PROCESS },
     DelayTask "delay_task" => Properties { needs: Some(Facility::Barriers), victim: Victim::Work, ..PROCESS },
     Disk "disk" => DISK,
     FailSync "fail_sync" => DISK,

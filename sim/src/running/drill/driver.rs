@@ -16,7 +16,7 @@ use crate::model::file::{Report, Resolver};
 use crate::model::record::Record;
 use crate::model::scenario::stack::FaultVerb;
 use crate::model::scenario::{Dialect, DrillSpec, FuzzOptions, Start, Step, Trigger};
-use crate::running::fuzz::{Recovery, Rota, Survey, TestPairs, drawn, possible_faults, spare};
+use crate::running::fuzz::{Recovery, Rota, Survey, drawn, possible_faults, spare, usual_cluster};
 use crate::running::inspect::{Evidence, Look, Repair};
 use crate::running::stop::{SharedFlag, Stop};
 use crate::running::system::{Apart, System, Words};
@@ -141,34 +141,49 @@ pub trait Driver: Clone + Send + Sync + 'static {
         possible_faults(&Self::dialect(), like)
     }
 
-    /// The situations that the random drills of a test try.
-    fn situations(&self, _like: &DrillSpec, _tuning: &FuzzOptions) -> TestPairs {
-        TestPairs::default()
+    /// Learns where the faults of random drills can aim. `None` if they cannot, or should not.
+    fn survey(&self, like: &DrillSpec, tuning: &FuzzOptions, play: Play<'_>) -> Option<Survey> {
+        survey(self, like, tuning, play)
     }
 
     /// As [`Self::random`], with these options in place of those of `like`.
     fn random_with(&self, like: Option<&DrillSpec>, tuning: FuzzOptions) -> Random {
         let play = |drill, options| self.judge(&drill, options, &Stop::default());
-        let survey = like.and_then(|like| survey(self, like, &tuning, &play));
+        let survey = surveyed::<Self>(like).and_then(|like| self.survey(&like, &tuning, &play));
         random_drills(self, like, tuning, survey)
     }
 }
 
+/// Plays a drill of a survey.
+pub(crate) type Play<'a> = &'a dyn Fn(DrillSpec, Options) -> Result<Record, Unplayed>;
+
+/// The scenario whose run without faults stands for the drills of a campaign. State machines need no file for that.
+pub(crate) fn surveyed<S: Driver>(like: Option<&DrillSpec>) -> Option<DrillSpec> {
+    like.cloned().or_else(|| S::dialect().capabilities.machines.then(usual_cluster))
+}
+
+/// The words from which random drills are drawn: the verbs of the back end, and the roles of the system.
+pub(crate) fn words_for_drawing<S: Driver>(system: &S) -> Dialect {
+    let mut words = system.own_dialect();
+    words.verbs = S::dialect().vocabulary.verbs;
+    words
+}
+
 /// Plays a file without faults, if its random drills can be aimed.
-pub(crate) fn survey<S: Driver>(
-    system: &S,
-    like: &DrillSpec,
-    tuning: &FuzzOptions,
-    play: &dyn Fn(DrillSpec, Options) -> Result<Record, Unplayed>,
-) -> Option<Survey> {
+fn survey<S: Driver>(system: &S, like: &DrillSpec, tuning: &FuzzOptions, play: Play<'_>) -> Option<Survey> {
     let words = S::dialect();
-    if !words.capabilities.breakpoints || tuning.aim == Some(false) {
+    let can_aim = words.capabilities.breakpoints || words.capabilities.machines;
+    if !can_aim || tuning.aim == Some(false) {
         return None;
     }
 
     // If it cannot be played, the first drill says why.
     let record = play(Survey::drill(like, &system.spared(like), &words), Options::TOLD).ok()?;
-    let mut survey = Survey::of(like, &record);
+    let mut survey = Survey::of(Rota { like, words: &words, tuning, survey: None }, &record);
+    if words.capabilities.machines {
+        return Some(survey);
+    }
+
     let trace = |drill| play(drill, Options { trace: true, ..Options::default() }).ok();
 
     if let Some(repeated) = survey.repetition_drill(like, &words).and_then(trace) {
@@ -192,12 +207,15 @@ pub(crate) fn random_drills<S: Driver>(
     survey: Option<Survey>,
 ) -> Random {
     let spared = like.map(|like| system.spared(like)).unwrap_or_default();
-    let words = S::dialect();
+    let words = words_for_drawing(system);
     let like = like.cloned();
 
     Box::new(move |seed| {
         let mut drill = drawn(seed, &words, like.as_ref(), &tuning, survey.as_ref());
-        spare(&mut drill, &spared, &words);
+        // The survey of a test knows whom to spare.
+        if !survey.as_ref().is_some_and(Survey::is_of_test) {
+            spare(&mut drill, &spared, &words);
+        }
 
         let counts_from_earlier_step = |(index, step): (usize, &Step<Trigger>)| !matches!(step.start, Start::AfterStep(before, _) if before.0 >= index);
         debug_assert!(

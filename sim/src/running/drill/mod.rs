@@ -30,7 +30,7 @@ mod snapshot;
 mod standing;
 mod targets;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod traffic;
 mod vacuous;
 mod watch;
@@ -43,7 +43,7 @@ pub use branch::Branch;
 pub use conductor::{Conductor, Script};
 #[doc(hidden)]
 pub use driver::{Driver, Random};
-pub(crate) use driver::{random_drills, recovery, survey};
+pub(crate) use driver::{Play, random_drills, recovery, surveyed, words_for_drawing};
 #[doc(hidden)]
 pub use events::Events;
 pub use expect::{Decision, Demand, Expectations, Witnesses};

@@ -19,7 +19,7 @@ use super::settings::Settings;
 use super::simulated::{DISK, Simulated, record};
 use crate::model::file::{Problems, Report};
 use crate::model::record::{BrokenRule, Record};
-use crate::model::scenario::{DrillSpec, NO_PANIC, Trigger, Window, shared_luck};
+use crate::model::scenario::{DrillSpec, NO_PANIC, Start, Step, Trigger, VerbId, Window, shared_luck};
 use crate::model::text::say::time;
 use crate::model::verdict::Waivers;
 use crate::running::inspect::{Aim, Evidence, Inspector, Look, Moment, Repair};
@@ -355,7 +355,22 @@ fn caught<T>(action: impl FnOnce() -> T) -> Result<T, Box<BrokenRule>> {
 /// How long a cluster may take to recover. A client that waits for an answer that was lost asks nobody else before its patience
 /// ends, and the next one has to have time to answer.
 fn recovers_within<S: System>(scenario: &DrillSpec) -> Duration {
-    scenario.settle_within.unwrap_or_else(S::settles_within).max(scenario.clients.patience * 2)
+    let usual = scenario.settle_within.unwrap_or_else(S::settles_within).max(scenario.clients.patience * 2);
+    if S::linux().is_some() {
+        return usual;
+    }
+
+    // A write that a slow disk has begun goes on after that fault, and later writes wait for it.
+    let overhang = |step: &Step<_>| {
+        let latency = step.action.args.duration("latency")?;
+        let left = match (&step.start, step.lasts, step.every) {
+            (Start::At(at), Some(lasts), None) => scenario.time_limit.saturating_sub(*at + lasts),
+            _ => Duration::ZERO,
+        };
+        Some(latency.saturating_sub(left))
+    };
+    let slow_disks = scenario.steps.iter().filter(|step| step.action.does(VerbId::Disk));
+    usual.saturating_add(slow_disks.filter_map(overhang).max().unwrap_or_default())
 }
 
 impl Phases {

@@ -23,8 +23,8 @@ use crate::model::record::basis::Basis;
 use crate::model::record::trail::{Trail, happens};
 use crate::model::record::{Beliefs, BrokenRule, Call, EventKind, ProcessExit};
 use crate::model::scenario::{
-    ANSWERS, Claim, ClientLoad, DrillSpec, Fact, InvariantRow, LOG, STAYS_UP, Start, StepIx, TIME_GOES_ON,
-    VerbId, Window,
+    ANSWERS, Breakpoint, Claim, ClientLoad, DrillSpec, Fact, InvariantRow, LOG, STAYS_UP, Start, StepIx,
+    TIME_GOES_ON, VerbId, Window,
 };
 use crate::model::text::inert;
 use crate::model::verdict::Cause;
@@ -63,6 +63,9 @@ pub(super) use self::stack::ADVANCE_EVERY;
 
 /// A good disk. A write takes longer than a message, as on most machines, so a process can die after one and before the other.
 pub(super) const DISK: DiskHealth = DiskHealth::Answers(Duration::from_millis(10));
+
+/// How many calls of state machines a traced run keeps. They take about 150 bytes each, and only a survey reads them.
+const MACHINE_CALLS_MAX: usize = 400_000;
 
 /// A client has its turn.
 #[derive(Debug, Clone, Copy)]
@@ -210,6 +213,10 @@ impl<'s, S: System> Simulated<'s, S> {
         if options.trace {
             sim.record_traffic();
         }
+        let has_breakpoints = scenario.steps.iter().any(|step| Breakpoint::of_step(step).is_some());
+        if words.dialect.has_machine_calls() && (options.trace || has_breakpoints) {
+            sim.summarize_outputs();
+        }
         let is_on = |row: InvariantRow| !scenario.off.contains_key(row.name);
         let mut invariants = Invariants::<S>::of_system();
         let judges_exits = is_on(STAYS_UP) && !judges(&invariants, STAYS_UP);
@@ -228,6 +235,7 @@ impl<'s, S: System> Simulated<'s, S> {
                 S::apart()
                     .is_none()
                     .then(|| Pulse::new(&scenario.name, options.seed.unwrap_or(scenario.seed))),
+                calls.clone(),
             ),
             stopping: BTreeSet::new(),
             awaited: BTreeSet::new(),
@@ -408,7 +416,8 @@ impl<'s, S: System> Simulated<'s, S> {
     fn note_calls(&mut self) {
         let Some((calls, hits)) = self.calls.take() else { return };
         let now = self.now();
-        self.made.extend(calls.into_iter().map(|call| Call { at_us: now.as_micros(), ..call }));
+        let room = if S::linux().is_some() { usize::MAX } else { MACHINE_CALLS_MAX - self.made.len() };
+        self.made.extend(calls.into_iter().take(room).map(|call| Call { at_us: now.as_micros(), ..call }));
         for (step, host, call) in hits {
             let Start::AfterEvent(_, delay) = self.scenario.steps[step.0].start else { continue };
             if now.after(delay) >= Instant::ZERO.after(self.scenario.end_of_breakpoints())

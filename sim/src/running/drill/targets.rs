@@ -94,7 +94,7 @@ impl Hosts<'_> {
     }
 
     /// Puts hosts in place of every symbol, and leaves out those that the verb cannot act on. A symbol that stands behind others
-    /// draws nobody of them.
+    /// draws nobody of them, unless it is the receiving end of a link and nobody else is left.
     pub fn settle(&self, action: &Action, rng: &mut Rng) -> Action {
         self.settle_among(action, &|_, _| true, rng)
     }
@@ -105,10 +105,17 @@ impl Hosts<'_> {
         let mut values: Vec<(&str, &mut Value)> =
             settled.args.0.iter_mut().map(|(key, value)| (*key, value)).collect();
         values.order_by_key(|(key, _)| *key == "to");
-        for target in values.into_iter().flat_map(|(_, value)| value.targets_mut()) {
-            let hosts = self.resolve(target, (action.verb.need, among), &taken, rng);
-            taken.extend(&hosts);
-            *target = Target::Hosts(hosts);
+        for (key, value) in values {
+            for target in value.targets_mut() {
+                let mut hosts = self.resolve(target, (action.verb.need, among), &taken, rng);
+                // With `from = "all"`, the receiver is one of the senders, and has links to the others.
+                if hosts.is_empty() && key == "to" && taken.len() > 1 {
+                    hosts = self.resolve(target, (action.verb.need, among), &[], rng);
+                }
+
+                taken.extend(&hosts);
+                *target = Target::Hosts(hosts);
+            }
         }
         settled
     }

@@ -11,6 +11,7 @@ use crate::model::clients::{Replies, Reply};
 use crate::model::record::trail::{Mark, Trail};
 use crate::model::text::Secrets;
 use crate::running::orchestrator::NodeReport;
+use crate::running::system::Calls;
 
 /// See [`Linux::reports`](crate::running::system::Linux::reports).
 type Reports<M> = fn(&M) -> &[(usize, NodeReport)];
@@ -44,6 +45,7 @@ pub(super) struct Watch<M: Machine> {
     text: String,
     /// The digest covers masked text, so that an artifact neither depends on a secret nor lets anyone test guesses of it.
     secrets: Secrets,
+    calls: Calls,
 }
 
 impl<M: Machine> Watch<M> {
@@ -53,6 +55,7 @@ impl<M: Machine> Watch<M> {
         secrets: Secrets,
         marks: bool,
         pulse: Option<Pulse>,
+        calls: Calls,
     ) -> Self {
         let (events, down, text) = (Vec::new(), Vec::new(), String::new());
         Self {
@@ -73,6 +76,7 @@ impl<M: Machine> Watch<M> {
             pulse,
             text,
             secrets,
+            calls,
         }
     }
 
@@ -116,6 +120,9 @@ impl<M: Machine<Event: Clone + std::fmt::Debug>> Observer<M> for Watch<M> {
             Trigger::Stop => (6, 0),
         };
         let effects = handled.effects;
+        if effects.summary().is_some() {
+            self.calls.note_handled(handled);
+        }
         let facts = [
             handled.at.as_micros(),
             handled.host.0 as u64,

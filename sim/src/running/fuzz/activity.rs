@@ -8,10 +8,33 @@ use firedrill_world::HostIx;
 
 use super::gaps::Gap;
 use crate::model::record::{Call, Learned};
-use crate::model::scenario::{CallFilter, Operation, RequestKind};
+use crate::model::scenario::{Breakpoint, CallFilter, Operation, RequestKind};
 
 /// A write that makes more calls of one kind probably makes them in a loop.
 const STEPS_OF_KIND_MAX: u64 = 6;
+
+/// A reply is told apart by the one before it only if at most this many kinds come before it, in at least this share of all cases.
+/// Otherwise several connections take turns, and the order is chance.
+const CONTEXTS_MAX: usize = 4;
+const CONTEXTS_PERCENT_MIN: usize = 90;
+/// A context that was seen less often may not come again with another seed.
+const CONTEXT_SEEN_MIN: usize = 3;
+
+/// The calls of a routine that follow the same kind of call. The sync of a journal follows a write, and after a compaction a truncation.
+///
+/// A step names such a call by its count and not by its context, because the fix of a bug often changes the call before.
+#[derive(Debug, Clone)]
+pub(super) struct Occasion {
+    pub(super) follows: Option<Operation>,
+    pub(super) calls: Vec<CountedCall>,
+}
+
+#[derive(Debug, Clone, Copy)]
+pub(super) struct CountedCall {
+    /// Its number among the calls of its routine, from 1.
+    pub(super) nth: u64,
+    pub(super) at: Duration,
+}
 
 /// One call among those of its kind that a write of a visit causes.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,6 +58,10 @@ pub(super) struct Routine {
     pub(super) request: Option<RequestKind>,
     /// `None` stands for any moment.
     pub(super) during: Option<WriteStep>,
+    /// As [`Call::follows`]. `None` stands for any context.
+    pub(super) follows: Option<String>,
+    /// Only the routines of a turmoil test have these.
+    pub(super) occasions: Vec<Occasion>,
     pub(super) count: u64,
     /// The time from one burst of these calls to the next.
     pub(super) period: Duration,
@@ -48,12 +75,14 @@ pub(super) struct Routine {
 /// The routines of all hosts.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Activity {
-    /// Those of system calls that change a file or send data.
+    /// Those of a host's own steps: calls that change a file or send data, barriers and timers.
     pub(super) routines: Vec<Routine>,
     /// Those of requests and replies, once for each kind and once for all kinds together.
     pub(super) exchanges: Vec<Routine>,
     /// See [`replies_in_writes`].
     pub(super) replies_in_writes: Vec<Routine>,
+    /// See [`replies_in_context`].
+    pub(super) replies_in_context: Vec<Routine>,
     /// Those of repeated clock readings.
     pub(super) readings: Vec<Routine>,
     /// The first and last request of the work, if that leaves much of the drill idle.
@@ -68,6 +97,7 @@ struct Likeness<'a> {
     object: &'a str,
     peer: Option<usize>,
     request: Option<&'a RequestKind>,
+    follows: Option<&'a str>,
 }
 
 impl Activity {
@@ -105,6 +135,8 @@ impl Activity {
                 object: &call.object,
                 peer,
                 request: None,
+                // The input of a state machine is a part of its point.
+                follows: call.follows.as_deref().filter(|_| call.exchange.is_none()),
             };
             moments.entry(any_kind).or_default().push(call.at_us);
 
@@ -116,16 +148,14 @@ impl Activity {
             }
         }
 
-        // Under steady load, a fault would wait in vain for a call that belongs to the warm-up.
-        let is_steady = |seen: &[u64]| seen.len() > 1 && seen.last() > Some(&(limit_us / 3 * 2));
-        moments.retain(|_, seen| short_work_us.is_some() || is_steady(seen));
+        moments.retain(|_, seen| short_work_us.is_some() || is_steady(seen, limit_us));
 
         let short_work = short_work_us
             .map(|work| Duration::from_micros(*work.start())..=Duration::from_micros(*work.end()));
         let mut activity = Self { short_work, ..Self::default() };
         for (likeness, seen) in moments {
             let answered = answers.get(likeness.object).map_or(&[][..], Vec::as_slice);
-            let list = if likeness.operation.is_output() {
+            let list = if likeness.operation.is_step() {
                 &mut activity.routines
             } else if likeness.operation.is_of_exchange() {
                 &mut activity.exchanges
@@ -135,6 +165,12 @@ impl Activity {
             list.push(Routine::new(likeness, &seen, answered));
         }
         activity
+    }
+
+    pub(super) fn all(&self) -> impl Iterator<Item = &Routine> {
+        [&self.routines, &self.exchanges, &self.replies_in_writes, &self.replies_in_context, &self.readings]
+            .into_iter()
+            .flatten()
     }
 
     pub(super) fn of_hosts(&self, hosts: &[HostIx]) -> Vec<&Routine> {
@@ -164,6 +200,7 @@ pub(super) fn replies_in_writes(calls: &[Call], learned: Option<&Learned>) -> Ve
             object: &call.object,
             peer: Some(*peer),
             request: Some(kind),
+            follows: None,
         };
 
         let count = counts.entry((request.number, likeness)).or_insert(0);
@@ -189,16 +226,78 @@ pub(super) fn replies_in_writes(calls: &[Call], learned: Option<&Learned>) -> Ve
     routines
 }
 
+/// The replies to background work whose kind is a single word, such as `COMMIT`, once for each kind of request that comes before.
+///
+/// Such a request names no object, so what it does depends on the one before it.
+pub(super) fn replies_in_context(calls: &[Call], in_service_us: &RangeInclusive<u64>) -> Vec<Routine> {
+    let mut moments: BTreeMap<Likeness<'_>, BTreeMap<&str, Vec<u64>>> = BTreeMap::new();
+    for call in calls.iter().filter(|call| call.operation == Operation::Reply && call.during.is_none()) {
+        let (Some(follows), Some((peer, kind @ RequestKind::Decoded(text)))) =
+            (&call.follows, &call.exchange)
+        else {
+            continue;
+        };
+        if text.contains(' ') || !in_service_us.contains(&call.at_us) {
+            continue;
+        }
+
+        let likeness = Likeness {
+            host: call.host,
+            operation: call.operation,
+            object: &call.object,
+            peer: Some(*peer),
+            request: Some(kind),
+            follows: None,
+        };
+        moments.entry(likeness).or_default().entry(follows).or_default().push(call.at_us);
+    }
+
+    let mut routines = Vec::new();
+    for (likeness, mut contexts) in moments {
+        let count = |contexts: &BTreeMap<&str, Vec<u64>>| contexts.values().map(Vec::len).sum::<usize>();
+        let all = count(&contexts);
+        contexts.retain(|_, seen| seen.len() >= CONTEXT_SEEN_MIN && is_steady(seen, *in_service_us.end()));
+
+        if (2..=CONTEXTS_MAX).contains(&contexts.len())
+            && count(&contexts) * 100 >= all * CONTEXTS_PERCENT_MIN
+        {
+            let routine = |(follows, seen): (&str, Vec<u64>)| {
+                Routine::new(Likeness { follows: Some(follows), ..likeness }, &seen, &[])
+            };
+            routines.extend(contexts.into_iter().map(routine));
+        }
+    }
+    routines
+}
+
+/// Whether calls went on into the last third of the drill. Under steady load, a fault would wait in vain for a call of the warm-up.
+fn is_steady(seen: &[u64], limit_us: u64) -> bool {
+    seen.len() > 1 && seen.last() > Some(&(limit_us / 3 * 2))
+}
+
 impl Routine {
-    /// What a breakpoint at one of its calls has to demand.
-    pub(super) fn filter(&self) -> CallFilter {
-        let during = self.during.as_ref().map(|step| step.request.clone());
-        CallFilter { request: self.request.clone(), during, ..CallFilter::default() }
+    /// A breakpoint at one of its calls. A step of a write has its own `nth`.
+    pub(super) fn breakpoint(&self, nth: u64, from: Option<Duration>, on: &[HostIx]) -> Breakpoint {
+        let filter = CallFilter {
+            request: self.request.clone(),
+            during: self.during.as_ref().map(|step| step.request.clone()),
+            follows: self.follows.clone(),
+            ..CallFilter::default()
+        };
+        let breakpoint = Breakpoint {
+            operation: self.operation,
+            object: self.object.clone(),
+            filter,
+            nth: self.during.as_ref().map_or(nth, |step| step.nth),
+            from,
+            on: on.iter().map(|host| host.0).collect(),
+        };
+        breakpoint.at_file_kind()
     }
 
     /// `seen` are the moments of its calls, and `answered` those of the answers on its port.
     fn new(
-        Likeness { host, operation, object, peer, request }: Likeness<'_>,
+        Likeness { host, operation, object, peer, request, follows }: Likeness<'_>,
         seen: &[u64],
         answered: &[u64],
     ) -> Self {
@@ -214,6 +313,8 @@ impl Routine {
             peer: peer.map(HostIx),
             request: request.cloned(),
             during: None,
+            follows: follows.map(str::to_owned),
+            occasions: Vec::new(),
             count: seen.len() as u64,
             period: Duration::from_micros(period_us),
             burst: seen.len().div_ceil(bursts) as u64,

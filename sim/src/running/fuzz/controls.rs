@@ -11,11 +11,12 @@ use firedrill_world::HostIx;
 use serde::{Deserialize, Serialize};
 
 use super::draw::at;
-use super::rota::{Group, Pair, Rota};
+use super::draw::millis;
+use super::rota::{CellPlan, Rota};
+use super::services::Group;
 use super::settings::clients;
 use super::stack::{bring_back, offered};
 use super::survey::{OBSERVED_MAX, Phase};
-use super::timed::millis;
 use crate::model::file::Table;
 use crate::model::ordering::OrderByKey;
 use crate::model::scenario::stack::{Faults, Section};
@@ -63,20 +64,20 @@ impl Group<'_> {
 }
 
 impl<'a> Rota<'a> {
-    /// The controls that the cell of a pair depends on. At least one of each list has to be noticed.
-    pub(crate) fn controls(self, pair: &Pair) -> Vec<Vec<Control>> {
+    /// The controls that the cell of a cell depends on. At least one of each list has to be noticed.
+    pub(crate) fn controls(self, cell: &CellPlan) -> Vec<Vec<Control>> {
         let groups = self.groups();
         // Nobody knows which service a procedure acts on.
-        if pair.procedure.is_some() {
+        if cell.procedure.is_some() {
             let holders = groups.iter().filter(|group| self.holds_data(group, &groups));
             let losses: Vec<Control> = holders.map(|group| group.control(Harm::DataLoss)).collect();
             return if losses.is_empty() { Vec::new() } else { vec![losses] };
         }
 
-        let Some(own) = groups.iter().find(|group| group.name == pair.service) else { return Vec::new() };
+        let Some(own) = groups.iter().find(|group| group.name == cell.service) else { return Vec::new() };
         let mut lists = Vec::new();
 
-        if !pair.situation.tests_reconnection {
+        if !cell.situation.tests_reconnection {
             let mut holders =
                 if self.holds_data(own, &groups) { vec![own] } else { self.downstream(own, &groups) };
             holders.retain(|group| self.holds_data(group, &groups));
@@ -97,7 +98,7 @@ impl<'a> Rota<'a> {
         lists
     }
 
-    fn calls(self, caller: &Group<'_>, callee: &Group<'_>) -> bool {
+    pub(super) fn calls(self, caller: &Group<'_>, callee: &Group<'_>) -> bool {
         let work = self.survey.and_then(|survey| survey.work_of(callee.name));
         work.is_some_and(|work| work.callers.iter().any(|span| caller.hosts.contains(&span.host)))
     }

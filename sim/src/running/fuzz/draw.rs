@@ -1,4 +1,4 @@
-//! Faults drawn from seeds.
+//! Random values for verbs, and plain faults at random times for the drills that have no survey.
 //!
 //! What a drill does is drawn from the rows of the verbs, by the kinds of their keys. So a new verb is fuzzed from the day on
 //! which it has a row. What is drawn is an ordinary scenario: a failure is written as a file, and replays after the generator
@@ -30,7 +30,7 @@ const CALM_MS: u64 = 5_000;
 const NOT_DRAWN: [&str; 4] = ["any", "down", "next", "there"];
 
 /// Verbs that are not drawn by themselves: `for` and the end of a drill end what stands, and nobody is left to be added.
-pub(super) fn is_drawn(verb: &Verb, words: &Dialect) -> bool {
+pub(crate) fn is_drawn(verb: &Verb, words: &Dialect) -> bool {
     let survives = |severe| words.survives.contains(&severe);
     match verb.id().properties().consent {
         Consent::Never => false,
@@ -60,6 +60,10 @@ pub fn faults<E>(seed: u64, words: &Vocabulary, hosts: usize, time_limit: Durati
     let mut draw = Draw { rng: Seed::from_u64(seed).fork("fuzz").rng(), words };
     let limit_ms = u64::try_from(time_limit.as_millis()).unwrap_or(u64::MAX);
     in_order(draw.faults(hosts, (calm_ms(limit_ms), limit_ms), &FuzzOptions::default()))
+}
+
+pub(super) fn millis(duration: Duration) -> u64 {
+    u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
 pub(super) fn calm_ms(limit_ms: u64) -> u64 {
@@ -164,6 +168,18 @@ impl Draw<'_> {
         of.iter().find(is_drawn).map(|(one, _)| *one)
     }
 
+    /// Up to half of the hosts, and at least one if there is any.
+    pub(super) fn minority_of(&mut self, hosts: &[HostIx]) -> Vec<HostIx> {
+        let count = self.between((1, hosts.len() as u64 / 2));
+
+        let mut some = hosts.to_vec();
+        while some.len() as u64 > count {
+            let gone = self.host(some.len());
+            some.remove(gone.0);
+        }
+        some
+    }
+
     /// A duration whose order of magnitude is drawn first.
     pub(super) fn span(&mut self, least_ms: u64, orders: u64) -> Duration {
         let scale = least_ms * 10_u64.pow(u32::try_from(self.rng.between(0, orders)).unwrap_or(0));
@@ -246,7 +262,7 @@ impl Draw<'_> {
             return None;
         }
         let limit_ms = u64::try_from(scenario.time_limit.as_millis()).unwrap_or(u64::MAX);
-        let at_ms = self.between((CALM_MS, limit_ms.saturating_sub(1_000)));
+        let at_ms = self.between((CALM_MS, limit_ms.saturating_sub(1_000))).min(limit_ms.saturating_sub(1));
         let restart =
             Action::new(self.words.find(VerbId::Restart)?).with("target", Target::Hosts(vec![host]));
         Some((at_ms, restart.with("config", Value::Config(self.one_of(&others).clone()))))

@@ -7,7 +7,7 @@ use firedrill_world::{LinkSpec, Seed};
 use super::confine::confine;
 use super::draw::{Draw, at, calm_ms, in_order, may_end_below_quorum};
 use super::survey::Survey;
-use super::{programs, stack};
+use super::{generator, stack};
 use crate::model::file::Table;
 use crate::model::scenario::{
     Action, Breakpoint, CHECKED, ClientLoad, Dialect, DrillSpec, FuzzOptions, Host, Start, Target, VerbId,
@@ -17,6 +17,8 @@ use crate::model::text::Secrets;
 
 /// Fewest and most hosts of a drawn drill.
 const HOSTS: (u64, u64) = (2, 6);
+/// The smallest cluster that survives the loss of a host. Its points stand for those of any size.
+const USUAL_HOSTS: usize = 3;
 /// Shortest and longest drill, in milliseconds.
 const LASTS_MS: (u64, u64) = (20_000, 60_000);
 
@@ -43,14 +45,16 @@ pub(crate) fn drawn(
     let mut draw = Draw { rng: Seed::from_u64(seed).fork("fuzz").rng(), words };
     let mut scenario = like.cloned().unwrap_or_else(|| {
         let many = usize::try_from(draw.between(HOSTS)).unwrap_or(2);
-        let host = |n| Host { name: made_up(n, many), from_start: true, wall_offset_us: 0 };
-        blank((0..many).map(host).collect())
+        // Most bugs need no more than that, and each further host makes their faults less likely to meet.
+        let many = if survey.is_some() && draw.one_in(2).is_some() { USUAL_HOSTS } else { many };
+        blank(many)
     });
     scenario.name = format!("seed-{seed}");
     scenario.about = format!("Drawn from seed {seed}.");
     (scenario.seed, scenario.steps, scenario.expects) = (seed, Vec::new(), Vec::new());
     (scenario.fails, scenario.campaign) = (None, None);
     scenario.purpose = None;
+    scenario.fault_pair = None;
     scenario.shared_until = None;
     scenario.ends_after = None;
 
@@ -60,14 +64,19 @@ pub(crate) fn drawn(
     };
     scenario.time_limit = Duration::from_millis(limit_ms);
 
-    if words.capabilities.programs {
-        programs::add_steps(&mut scenario, words, tuning, survey);
+    let mut settings = Draw { rng: Seed::from_u64(seed).fork("settings").rng(), words };
+    let is_of_test = survey.is_some_and(Survey::is_of_test);
+    if words.capabilities.programs && !is_of_test {
+        generator::add_steps(&mut scenario, words, tuning, survey);
         if let Some(survey) = survey {
             scenario.resumes = survey.resumes(&scenario);
         }
+    } else if survey.is_some() {
+        let change = settings.differ(&mut scenario);
+        scenario.steps.extend(change.map(|(at_ms, restart)| at(Duration::from_millis(at_ms), restart)));
+        generator::add_steps(&mut scenario, words, tuning, survey);
     } else {
         let mut planned = draw.faults(scenario.hosts.len(), (calm_ms(limit_ms), limit_ms), tuning);
-        let mut settings = Draw { rng: Seed::from_u64(seed).fork("settings").rng(), words };
         planned.extend(settings.differ(&mut scenario).map(|(at_ms, restart)| (at_ms, None, restart)));
         scenario.steps = in_order(planned);
 
@@ -77,6 +86,11 @@ pub(crate) fn drawn(
 
     confine(&mut scenario, tuning, words);
     end_in_time(&mut scenario, words);
+    // Each outage of a test ends by itself.
+    if is_of_test {
+        return scenario;
+    }
+
     // A step at the time limit would keep an aged drill from ending early, and its own steps restart its host.
     if scenario.ends_after.is_some() || scenario.purpose.as_ref().is_some_and(|purpose| purpose.loses_members)
     {
@@ -118,8 +132,16 @@ pub(super) fn end_in_time(scenario: &mut DrillSpec, words: &Dialect) {
     }
 }
 
+/// What the survey and the table of a campaign without a file are about.
+pub(crate) fn usual_cluster() -> DrillSpec {
+    DrillSpec { time_limit: Duration::from_millis(LASTS_MS.0), ..blank(USUAL_HOSTS) }
+}
+
 /// A scenario in which nothing happens.
-fn blank(hosts: Vec<Host>) -> DrillSpec {
+fn blank(size: usize) -> DrillSpec {
+    let host = |index| Host { name: made_up(index, size), from_start: true, wall_offset_us: 0 };
+    let hosts = (0..size).map(host).collect();
+
     DrillSpec {
         name: String::new(),
         about: String::new(),
@@ -146,6 +168,7 @@ fn blank(hosts: Vec<Host>) -> DrillSpec {
         may_run_longer: false,
         input_seed: None,
         purpose: None,
+        fault_pair: None,
         secrets_of_nodes: Secrets::default(),
         files: Vec::new(),
     }

@@ -11,11 +11,12 @@ use firedrill_world::HostIx;
 
 use super::activity::{Activity, Routine};
 use super::gaps::Gap;
+use super::rota::Rota;
 use super::situations::Concern;
 use super::survey::Survey;
 use crate::model::ordering::OrderByKey;
 use crate::model::scenario::stack::Stack;
-use crate::model::scenario::{Breakpoint, DrillSpec, Operation, RequestKind};
+use crate::model::scenario::{Operation, RequestKind};
 use crate::model::text::say;
 
 /// A place that was seen less often may be a chance match of random bytes.
@@ -28,11 +29,13 @@ const KNOWN_PERCENT_MIN: u64 = 80;
 pub(super) struct WorkPoint<'a> {
     pub(super) routine: &'a Routine,
     pub(super) gap: Option<&'a Gap>,
+    /// Whether it is the earlier part of that gap. A worker first waits for a job and then does it, so the end is a point of its own.
+    pub(super) is_early: bool,
 }
 
 impl<'a> WorkPoint<'a> {
     pub(super) const fn at(routine: &'a Routine) -> Self {
-        Self { routine, gap: None }
+        Self { routine, gap: None, is_early: false }
     }
 
     /// About how long a step may have to wait for it.
@@ -45,19 +48,14 @@ impl<'a> WorkPoint<'a> {
     }
 
     /// In the words of a step that waits for it.
-    pub(super) fn describe(self, like: &DrillSpec) -> String {
-        let routine = self.routine;
-        let breakpoint = Breakpoint {
-            operation: routine.operation,
-            object: routine.object.clone(),
-            filter: routine.filter(),
-            nth: routine.during.as_ref().map_or(1, |step| step.nth),
-            from: None,
-            on: vec![routine.host.0],
-        };
-        let call = breakpoint.at_file_kind().say(|host| like.name_of(host));
+    pub(super) fn describe(self, rota: Rota<'_>) -> String {
+        let on = if rota.backend().merges_replicas() { Vec::new() } else { vec![self.routine.host] };
+        let call = self.routine.breakpoint(1, None, &on).say(|host| rota.like.name_of(host));
 
         match self.gap {
+            Some(gap) if self.is_early => {
+                format!("early in the gap of {} after {call}", say::time(gap.length))
+            }
             Some(gap) => format!("gap of {} after {call}", say::time(gap.length)),
             None => call,
         }
@@ -82,7 +80,11 @@ impl<'a> Work<'a, '_> {
             Concern::Steps if self.is_dependency => self.outline(3),
             Concern::Steps => self.steps(),
             Concern::Gaps if self.is_dependency => self.outline(2),
-            Concern::Gaps => self.gaps().into_iter().chain(self.in_request()).collect(),
+            Concern::Gaps => {
+                let early = self.gaps().into_iter().map(|point| WorkPoint { is_early: true, ..point });
+                self.gaps().into_iter().chain(self.in_request()).chain(early).collect()
+            }
+            Concern::Barriers => self.calls(|operation| operation == Operation::Barrier),
             Concern::Outline => self.outline(2),
             Concern::Readings => self.distinct(self.own(&self.activity().readings)),
             Concern::Nothing | Concern::RareCalls => Vec::new(),
@@ -116,6 +118,7 @@ impl<'a> Work<'a, '_> {
                 &routine.object,
                 &routine.request,
                 &routine.during,
+                &routine.follows,
             );
             let known = busiest.entry(likeness).or_insert(routine);
             if routine.count > known.count {
@@ -173,8 +176,11 @@ impl<'a> Work<'a, '_> {
         let mut points =
             self.kinds(|routine| routine.operation == Operation::Reply && self.hosts.contains(&routine.host));
 
-        let in_writes = self.own(&self.activity().replies_in_writes);
-        points.extend(self.distinct(in_writes.filter(|routine| !self.is_among_replicas(routine))));
+        for in_context in [&self.activity().replies_in_writes, &self.activity().replies_in_context] {
+            points.extend(
+                self.distinct(self.own(in_context).filter(|routine| !self.is_among_replicas(routine))),
+            );
+        }
 
         // The requests of the built-in clients are no exchanges. During a sync, their replies are still to come.
         if points.iter().all(|point| self.is_among_replicas(point.routine)) {
@@ -200,7 +206,7 @@ impl<'a> Work<'a, '_> {
             let is_new =
                 |gap: &&Gap| points.iter().filter_map(|point| point.gap).all(|known| !known.resembles(gap));
             let new: Vec<&Gap> = routine.gaps.iter().filter(is_new).collect();
-            points.extend(new.into_iter().map(|gap| WorkPoint { routine, gap: Some(gap) }));
+            points.extend(new.into_iter().map(|gap| WorkPoint { routine, gap: Some(gap), is_early: false }));
         }
         points.order_by_key(|point| std::cmp::Reverse(point.gap.map(|gap| gap.length)));
         points
@@ -246,7 +252,7 @@ impl<'a> Work<'a, '_> {
             let is_requested = call.routine.operation == Operation::Send && sent.iter().any(is_on_its_port);
             call.routine.operation.is_on_network() && (is_served || is_requested)
         };
-        let mut calls = self.calls(Operation::is_output);
+        let mut calls = self.calls(Operation::is_step);
         calls.retain(|call| !is_in_exchange(call));
 
         let mut spread = Vec::new();

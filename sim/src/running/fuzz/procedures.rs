@@ -8,9 +8,9 @@ use std::time::Duration;
 
 use firedrill_world::Seed;
 
-use super::aimed::Episode;
+use super::draw::millis;
 use super::draw::{Draw, at};
-use super::timed::millis;
+use super::episode::Episode;
 use crate::model::scenario::stack::Procedure;
 use crate::model::scenario::{Action, Dialect, DrillSpec, Step, Target, Trigger, Value, VerbId};
 
@@ -102,7 +102,7 @@ impl<'a> Runbook<'a> {
             let action = self.action(procedure).with("may_fail", Value::Truth(true));
             steps.push(at(begins, action));
         }
-        (begins, steps)
+        Episode { steps }
     }
 
     fn any(&mut self) -> &'a Procedure {

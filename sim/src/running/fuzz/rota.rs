@@ -1,21 +1,24 @@
-//! Which [situations](super::situations) concern which service. The [schedule](super::schedule) gives those pairs their seeds.
+//! Which [situations](super::situations) concern which service. The [schedule](super::schedule) gives those cells their seeds.
 
 use std::time::Duration;
 
 use firedrill_world::HostIx;
 
+use super::backend::Backend;
 use super::points::Work;
 use super::procedures::Company;
-use super::schedule::{Pace, Schedule};
-use super::settings::{HostSettings, clients};
-use super::situations::{Concern, Condition, Course, PROCEDURE, Replicas, SITUATIONS, Situation};
+use super::schedule::{Pace, Rest, Schedule};
+use super::services::Group;
+use super::settings::HostSettings;
+use super::situations::{
+    Concern, Condition, Course, Length, LinkFault, POWER_LOSS, PROCEDURE, Replicas, SITUATIONS, Situation,
+};
 use super::survey::{Phase, Survey};
-use crate::model::file::Value;
 use crate::model::ordering::OrderByKey;
 use crate::model::record::FirstStart;
 use crate::model::scenario::stack::{Procedure, Section, Service};
 use crate::model::scenario::{
-    Dialect, DrillSpec, FuzzOptions, Operation, Purpose, ServiceCall, Verb, VerbId,
+    Dialect, DrillSpec, Facility, FuzzOptions, Operation, Purpose, ServiceCall, VERBS, Verb, VerbId,
 };
 
 /// A file with a shorter `time_limit` has its long faults shortened.
@@ -23,13 +26,20 @@ const EXTENSION_MAX: Duration = Duration::from_secs(140);
 /// How often a drill takes a dependency down. The start of a server can cost more than all the rest of a drill.
 const DEPENDENCY_RESTARTS: u32 = 3;
 
-/// A service and a situation that concerns it.
-pub(crate) struct Pair {
+/// A test is short, and its clients often have few retries.
+const STRIKES_IN_TEST_MAX: u32 = 4;
+
+/// A service and a situation that concerns it: one cell of the table, and how its drills are drawn.
+pub(crate) struct CellPlan {
     pub(crate) service: String,
     pub(super) situation: &'static Situation,
     /// The procedure that takes the place of a fault, if one does.
     pub(super) procedure: Option<Procedure>,
     pub(super) verb: &'static Verb,
+    /// The fault of links that stands for the situation, if one does.
+    pub(super) on_links: Option<LinkFault>,
+    /// The points that it goes through on this back end.
+    pub(super) concern: Concern,
     /// The replicas that may get the fault.
     pub(super) hosts: Vec<HostIx>,
     pub(super) is_of_dependency: bool,
@@ -48,7 +58,7 @@ pub(crate) struct Pair {
     pub(crate) obstacle: Option<&'static str>,
 }
 
-impl Pair {
+impl CellPlan {
     /// The name of its row in the table.
     pub(crate) fn situation(&self) -> String {
         match &self.procedure {
@@ -57,7 +67,26 @@ impl Pair {
         }
     }
 
-    pub(super) fn purpose(&self) -> Purpose {
+    pub(super) const fn course(&self) -> Course {
+        if self.on_links.is_some() { Course::AtWork } else { self.situation.course }
+    }
+
+    pub(super) const fn replicas(&self) -> Replicas {
+        if self.on_links.is_some() { Replicas::Varying } else { self.situation.replicas }
+    }
+
+    /// A link has to stay cut for a while to lose a message.
+    pub(super) const fn length(&self) -> Length {
+        if self.on_links.is_some() { Length::Sustained } else { self.situation.length }
+    }
+
+    /// Whether its fault may come at a rare call without an aged cell of its own.
+    pub(super) fn fits_rare_call(&self) -> bool {
+        let is_single = matches!(self.course(), Course::AtWork | Course::ThenPowerLoss);
+        is_single && !self.is_optional && !self.is_of_dependency && !self.verb.id().takes_down()
+    }
+
+    pub(super) fn purpose(&self, backend: Backend<'_>) -> Purpose {
         Purpose {
             service: self.service.clone(),
             situation: self.situation(),
@@ -67,21 +96,14 @@ impl Pair {
             loses_members: self.situation.course.loses_members(),
             is_silence: self.situation.course == Course::Silence,
             adds_power_loss: self.situation.course.adds_power_loss(),
-            ends_with_clients: false,
+            ends_with_clients: backend.test().is_some(),
             calls: self.calls.clone(),
             points: Vec::new(),
         }
     }
 }
 
-/// Hosts that run the same program.
-pub(super) struct Group<'a> {
-    pub(super) name: &'a str,
-    pub(super) hosts: Vec<HostIx>,
-    pub(super) service: Option<&'a Service>,
-}
-
-/// What decides the pairs of a campaign.
+/// What decides the cells of a campaign.
 #[derive(Clone, Copy)]
 pub(crate) struct Rota<'a> {
     pub(crate) like: &'a DrillSpec,
@@ -92,25 +114,31 @@ pub(crate) struct Rota<'a> {
 }
 
 impl<'a> Rota<'a> {
-    /// All pairs in the order of a report, including those that the file rules out.
-    pub(crate) fn pairs(self) -> Vec<Pair> {
+    /// All cells in the order of a report, including those that the file rules out.
+    pub(crate) fn cells(self) -> Vec<CellPlan> {
+        if self.backend().test().is_some_and(|rules| !rules.has_points) {
+            return Vec::new();
+        }
+
         let groups = self.groups();
         let of_situations = SITUATIONS
             .iter()
-            .flat_map(|situation| groups.iter().filter_map(move |group| self.pair(situation, group)));
+            .flat_map(|situation| groups.iter().filter_map(move |group| self.cell(situation, group)));
         let procedures = self.like.stack.iter().flat_map(|stack| &stack.procedures);
 
-        of_situations.chain(procedures.filter_map(|procedure| self.pair_of_procedure(procedure))).collect()
+        of_situations.chain(procedures.filter_map(|procedure| self.cell_of_procedure(procedure))).collect()
     }
 
-    fn pair_of_procedure(self, procedure: &Procedure) -> Option<Pair> {
+    fn cell_of_procedure(self, procedure: &Procedure) -> Option<CellPlan> {
         let service = self.like.stack.as_ref()?.service_of(procedure.host)?;
 
-        Some(Pair {
+        Some(CellPlan {
             service: service.name.clone(),
             situation: &PROCEDURE,
             procedure: Some(procedure.clone()),
             verb: self.words.find(VerbId::Run)?,
+            on_links: None,
+            concern: Concern::Nothing,
             hosts: vec![procedure.host],
             is_of_dependency: false,
             is_optional: false,
@@ -123,16 +151,20 @@ impl<'a> Rota<'a> {
         })
     }
 
-    /// The pairs that get drills, and the seeds of those.
-    pub(crate) fn schedule(self) -> (Vec<Pair>, Schedule) {
-        let mut pairs = self.pairs();
-        pairs.retain(|pair| pair.obstacle.is_none());
+    /// The cells that get drills, and the seeds of those.
+    pub(crate) fn schedule(self) -> (Vec<CellPlan>, Schedule) {
+        let mut cells = self.cells();
+        cells.retain(|cell| cell.obstacle.is_none());
         // Neighbours in this list get turns that are far apart, so services alternate.
-        pairs.order_by_key(|pair| pair.hosts[0]);
+        cells.order_by_key(|cell| cell.hosts[0]);
 
-        let turns: Vec<u64> = pairs.iter().map(|pair| pair.pace.turns).collect();
-        let schedule = Schedule::new(&turns, pairs.iter().any(|pair| pair.is_of_dependency));
-        (pairs, schedule)
+        let turns: Vec<u64> = cells.iter().map(|cell| cell.pace.turns).collect();
+        let rare_points = self
+            .survey
+            .filter(|_| cells.iter().any(CellPlan::fits_rare_call))
+            .map_or(0, |survey| survey.rare_points.len());
+        let schedule = Schedule::new(&turns, Rest::new(self.backend(), &cells, rare_points));
+        (cells, schedule)
     }
 
     /// The hosts whose rare file operations are worth a long run: those under test that have data, and may crash.
@@ -147,13 +179,8 @@ impl<'a> Rota<'a> {
         let is_asked_for = self.tuning.age.is_some();
         let tested = groups.iter().filter(|group| has_time && self.holds(Condition::Tested, group));
 
-        let may_go_down = |host: &HostIx| {
-            let is_allowed = |verb| {
-                self.tuning.admits(verb, *host)
-                    && self.like.stack.as_ref().is_none_or(|stack| stack.admits(verb, *host))
-            };
-            is_allowed(VerbId::Kill) || is_allowed(VerbId::Crash)
-        };
+        let may_go_down =
+            |host: &HostIx| self.admits(VerbId::Kill, *host) || self.admits(VerbId::Crash, *host);
         tested
             .filter(|group| is_asked_for || has_data(group))
             .flat_map(|group| group.hosts.clone())
@@ -180,73 +207,31 @@ impl<'a> Rota<'a> {
         groups.iter().map(|group| group.name.to_owned()).collect()
     }
 
-    pub(super) fn groups(self) -> Vec<Group<'a>> {
-        let clients = clients(self.like);
-        let mut groups: Vec<Group<'a>> = Vec::new();
-
-        for (host, spec) in (0..).map(HostIx).zip(&self.like.hosts).filter(|(_, spec)| spec.from_start) {
-            let service = self
-                .like
-                .stack
-                .as_ref()
-                .and_then(|stack| stack.service_of(host))
-                .filter(|service| !service.is_shorthand);
-            let is_left_out = match service {
-                // A migration is over before the drill begins.
-                Some(service) if service.section == Section::Service => {
-                    service.table.get("ends").is_some_and(|ends| ends.node.value == Value::Bool(true))
-                }
-                Some(client) => client.table.get("faults").is_none(),
-                None => clients.contains(&host),
-            };
-            if is_left_out {
-                continue;
-            }
-
-            let has_own_program =
-                self.like.config_for.get(&spec.name).is_some_and(|config| config.get("program").is_some());
-            let name = match service {
-                Some(service) => &service.name,
-                None if has_own_program => &spec.name,
-                None => "nodes",
-            };
-            match groups.iter_mut().find(|group| group.name == name) {
-                Some(group) => group.hosts.push(host),
-                None => groups.push(Group { name, hosts: vec![host], service }),
-            }
-        }
-        groups
-    }
-
-    fn pair(self, situation: &'static Situation, group: &Group<'_>) -> Option<Pair> {
+    fn cell(self, situation: &'static Situation, group: &Group<'_>) -> Option<CellPlan> {
         if !situation.conditions.iter().all(|condition| self.holds(*condition, group)) {
             return None;
         }
 
+        let backend = self.backend();
+        let on_links = situation.on_links.filter(|_| !backend.sees_exchanges());
+        let concern = self.concern(situation);
         let is_of_dependency = self.holds(Condition::Dependency, group);
-        let points_of = |hosts: &[HostIx]| self.count_points(situation.concern, hosts, is_of_dependency);
-        if situation.concern.needs_points() && points_of(&group.hosts) == 0 {
+        let points_of = |hosts: &[HostIx]| self.count_points(concern, hosts, is_of_dependency);
+        if concern.needs_points() && points_of(&group.hosts) == 0 {
             return None;
         }
 
-        // A database keeps the locks of a caller that has lost power for hours, whatever the caller's migrations are like.
-        let mut names = situation.verbs.to_vec();
-        if situation.course == Course::FirstStart
-            && group.service.is_some_and(|service| self.first_start(service).sends > 0)
-        {
-            names.sort_by_key(|verb| *verb == VerbId::Kill);
-        }
-
-        let mut verbs = names.iter().filter_map(|verb| self.words.find(*verb));
-        let allowed = verbs.clone().find(|verb| !self.targets(situation, verb, group).is_empty());
-        let verb = allowed.or_else(|| verbs.next())?;
-        let hosts = self.targets(situation, verb, group);
+        let verb = self.choose_verb(situation, on_links.map_or(situation.verbs, LinkFault::verbs), group)?;
+        let mut hosts = self.targets(situation, verb, group);
+        let obstacle_in_test = self.obstacle_in_test(situation, verb, &hosts);
+        hosts.retain(|host| self.has_facility_for(verb.id(), *host));
 
         let is_optional = self.is_optional(verb, group);
         let is_admitted = |host: &HostIx| {
             is_optional || self.like.stack.as_ref().is_none_or(|stack| stack.admits(verb.id(), *host))
         };
         let obstacle = match group.service {
+            _ if obstacle_in_test.is_some() => obstacle_in_test,
             Some(service) if verb.id().is_opt_in() && !service.fails_over && !is_optional => {
                 Some("add `failover = true` to the service")
             }
@@ -264,7 +249,7 @@ impl<'a> Rota<'a> {
                 Some("add `may_lose` to the service")
             }
             _ if hosts.is_empty() => Some("`faults` or `targets` rules it out"),
-            _ if situation.concern.needs_points() && points_of(&hosts) == 0 => Some("`targets` rules it out"),
+            _ if concern.needs_points() && points_of(&hosts) == 0 => Some("`targets` rules it out"),
             _ if situation.course == Course::Silence && !self.like.may_run_longer => {
                 Some("it needs a file without `time_limit`")
             }
@@ -277,30 +262,36 @@ impl<'a> Rota<'a> {
             _ if situation.course == Course::WithoutLoad && !self.may_suspend_clients() => {
                 Some("`faults` or `targets` does not allow pausing the clients")
             }
+            _ if situation.course == Course::EarlyRequest
+                && !hosts.iter().all(|host| self.admits(VerbId::Hold, *host)) =>
+            {
+                Some("`faults` does not allow `hold`")
+            }
             _ => None,
         };
-        let points = points_of(&hosts);
-        let pace = self.pace(situation, &hosts, points, is_of_dependency);
+        let points = if obstacle_in_test.is_some() { 0 } else { points_of(&hosts) };
+        let pace = match backend {
+            Backend::Test(_) => self.pace_in_test(situation, &hosts),
+            Backend::Programs | Backend::Machines => self.pace(situation, &hosts, points, is_of_dependency),
+        };
 
         let mut volume_sharers = if situation.replicas == Replicas::Machine {
             self.volume_sharers(group).to_vec()
         } else {
             Vec::new()
         };
-        let may_lose_power = |host: &HostIx| {
-            self.tuning.admits(VerbId::Kill, *host)
-                && self.like.stack.as_ref().is_none_or(|stack| stack.admits(VerbId::Kill, *host))
-        };
-        let spared = volume_sharers.iter().copied().find(|host| !may_lose_power(host));
+        let spared = volume_sharers.iter().copied().find(|host| !self.admits(VerbId::Kill, *host));
         if spared.is_some() {
             volume_sharers.clear();
         }
 
-        Some(Pair {
+        Some(CellPlan {
             service: group.name.to_owned(),
             situation,
             procedure: None,
             verb,
+            on_links,
+            concern,
             hosts,
             is_of_dependency,
             is_optional,
@@ -315,6 +306,77 @@ impl<'a> Rota<'a> {
         })
     }
 
+    /// The points that a situation goes through, of those that the back end can see.
+    fn concern(self, situation: &Situation) -> Concern {
+        match (situation.concern, self.backend().sees_exchanges()) {
+            (Concern::Requests | Concern::Replies | Concern::Outline, false) => Concern::Nothing,
+            // Code without system calls has no gaps in which a job could run.
+            (Concern::Gaps, false) => Concern::Steps,
+            (concern, _) => concern,
+        }
+    }
+
+    /// The first of these verbs that the file allows, or else the first that the back end has.
+    fn choose_verb(
+        self,
+        situation: &Situation,
+        verbs: &[VerbId],
+        group: &Group<'_>,
+    ) -> Option<&'static Verb> {
+        let backend = self.backend();
+        let mut ids: Vec<VerbId> = verbs.iter().map(|verb| backend.verb_for(*verb)).collect();
+
+        // A database keeps the locks of a caller that has lost power for hours, whatever the caller's migrations are like.
+        if situation.course == Course::FirstStart
+            && group.service.is_some_and(|service| self.first_start(service).sends > 0)
+        {
+            ids.sort_by_key(|verb| *verb == VerbId::Kill);
+        }
+        // Unlike `isolate`, a partition can leave a replica some of its clients.
+        if backend.test().is_some() {
+            ids.sort_by_key(|verb| *verb == VerbId::Isolate);
+        }
+
+        let mut verbs = ids.iter().filter_map(|verb| self.words.find(*verb));
+        let allowed = verbs.clone().find(|verb| !self.targets(situation, verb, group).is_empty());
+        let is_missed =
+            |verb: &&Verb| ids.contains(&verb.id()) && backend.explain_lack_of(verb.id()).is_some();
+        allowed.or_else(|| verbs.next()).or_else(|| VERBS.iter().find(is_missed))
+    }
+
+    /// Why a turmoil test cannot have a situation. `hosts` are those that it allows to get the fault.
+    fn obstacle_in_test(self, situation: &Situation, verb: &Verb, hosts: &[HostIx]) -> Option<&'static str> {
+        let rules = self.backend().test()?;
+        let lacks_facility = !hosts.iter().any(|host| self.has_facility_for(verb.id(), *host));
+
+        if let Some(reason) = self.backend().explain_lack_of(verb.id()) {
+            Some(reason)
+        } else if hosts.is_empty() {
+            Some("`spare`, `faults` or `targets` rules it out")
+        } else if situation.name == POWER_LOSS && !rules.loses_power {
+            Some("`crashes_close_connections` rules it out")
+        } else if lacks_facility {
+            verb.id().properties().needs.map(Facility::advice)
+        } else {
+            None
+        }
+    }
+
+    /// A drill of a test strikes one occasion of one point. A second strike would miss its count.
+    fn pace_in_test(self, situation: &Situation, hosts: &[HostIx]) -> Pace {
+        let survey = self.survey.expect("a test has a survey");
+        let work = Work { survey, stack: None, hosts, is_dependency: false };
+        let points = work.points(self.concern(situation));
+        let occasions: usize = points.iter().map(|point| point.routine.occasions.len()).sum();
+
+        let most =
+            self.tuning.intensity.and_then(|most| u32::try_from(most).ok()).unwrap_or(STRIKES_IN_TEST_MAX);
+        let strikes = if points.is_empty() { situation.strikes.min(most) } else { 1 };
+        // A fault of the disk is tried with a power loss after it, and without one.
+        let turns_min = if situation.course == Course::ThenPowerLoss { 2 } else { 1 };
+        Pace { strikes, turns: (occasions as u64).clamp(turns_min, situation.turns_max_if_cheap()) }
+    }
+
     fn count_points(self, concern: Concern, hosts: &[HostIx], is_dependency: bool) -> usize {
         let Some(survey) = self.survey.filter(|_| !hosts.is_empty()) else { return 0 };
         if concern == Concern::RareCalls {
@@ -324,19 +386,19 @@ impl<'a> Rota<'a> {
         Work { survey, stack: self.like.stack.as_ref(), hosts, is_dependency }.points(concern).len()
     }
 
-    /// The points of a pair in words, in the order of their positions.
-    pub(crate) fn point_names(self, pair: &Pair) -> Vec<String> {
-        let Some(survey) = self.survey.filter(|_| pair.points > 0) else { return Vec::new() };
+    /// The points of a cell in words, in the order of their positions.
+    pub(crate) fn point_names(self, cell: &CellPlan) -> Vec<String> {
+        let Some(survey) = self.survey.filter(|_| cell.points > 0) else { return Vec::new() };
 
-        let concern = pair.situation.concern;
+        let concern = cell.concern;
         let mut names: Vec<String> = if concern == Concern::RareCalls {
-            survey.rare_points_of(&pair.hosts).iter().map(|point| point.describe(self.like)).collect()
+            survey.rare_points_of(&cell.hosts).iter().map(|point| point.describe(self.like)).collect()
         } else {
             let stack = self.like.stack.as_ref();
-            let work = Work { survey, stack, hosts: &pair.hosts, is_dependency: pair.is_of_dependency };
-            work.points(concern).into_iter().map(|point| point.describe(self.like)).collect()
+            let work = Work { survey, stack, hosts: &cell.hosts, is_dependency: cell.is_of_dependency };
+            work.points(concern).into_iter().map(|point| point.describe(self)).collect()
         };
-        assert_eq!(names.len(), pair.points);
+        assert_eq!(names.len(), cell.points);
 
         self.like.secrets().mask_all(names.iter_mut());
         names
@@ -359,7 +421,14 @@ impl<'a> Rota<'a> {
             .and_then(|intensity| u32::try_from(intensity).ok())
             .map_or(most, |intensity| intensity.min(most));
 
-        Pace::new(situation, points, most)
+        // A drill can strike a first start only once.
+        if situation.course == Course::FirstStart && self.backend().is_cheap() {
+            return Pace { strikes: 1, turns: situation.turns_max_if_cheap() };
+        }
+
+        let turns_max =
+            if self.backend().is_cheap() { situation.turns_max_if_cheap() } else { situation.turns_max };
+        Pace::new(situation, points, most, turns_max)
     }
 
     fn steady_calls(self, service: &str) -> Vec<ServiceCall> {
@@ -396,13 +465,14 @@ impl<'a> Rota<'a> {
 
     fn targets(self, situation: &Situation, verb: &Verb, group: &Group<'_>) -> Vec<HostIx> {
         let mut hosts = group.hosts.clone();
-        hosts.retain(|host| self.tuning.admits(verb.id(), *host));
+        if self.is_optional(verb, group) {
+            hosts.retain(|host| self.tuning.admits(verb.id(), *host));
+        } else {
+            hosts.retain(|host| self.admits(verb.id(), *host));
+        }
 
-        if let Some(stack) = &self.like.stack {
-            hosts.retain(|host| stack.admits(verb.id(), *host) || self.is_optional(verb, group));
-            if situation.course.loses_members() {
-                hosts.retain(|host| stack.checks.iter().all(|check| stack.runs_without(check, &[*host])));
-            }
+        if let Some(stack) = self.like.stack.as_ref().filter(|_| situation.course.loses_members()) {
+            hosts.retain(|host| stack.checks.iter().all(|check| stack.runs_without(check, &[*host])));
         }
         for condition in situation.conditions {
             if let Condition::Survives(fault) = condition {
@@ -416,6 +486,10 @@ impl<'a> Rota<'a> {
         HostSettings::of_all(self.like).nth(host.0).is_some_and(|settings| settings.survives.contains(&fault))
     }
 
+    pub(super) fn writes_data(self, group: &Group<'_>) -> bool {
+        self.holds(Condition::WritesData, group)
+    }
+
     fn holds(self, condition: Condition, Group { hosts, service, .. }: &Group<'_>) -> bool {
         let stack = self.like.stack.as_ref();
         let is_dependency = service.is_some_and(|service| service.is_dependency);
@@ -423,7 +497,18 @@ impl<'a> Rota<'a> {
             |operation| self.survey.is_none_or(|survey| survey.points_of(hosts, operation).next().is_some());
         let is_called = || self.survey.is_none_or(|survey| !survey.requests_to(hosts).is_empty());
 
+        let backend = self.backend();
         match condition {
+            // It may use a network that the back end does not look into.
+            Condition::UsesNetwork | Condition::Calls | Condition::IsCalled | Condition::Replies
+                if !backend.sees_exchanges() =>
+            {
+                self.like.hosts.len() > 1
+            }
+            // The cell of a test without files says what it needs.
+            Condition::WritesData if backend.test().is_some() => true,
+            Condition::WritesData if !backend.sees_exchanges() => does(Operation::Write),
+            Condition::HasOpaqueLinks => !backend.sees_exchanges() && self.like.hosts.len() > 1,
             Condition::Tested => !is_dependency,
             Condition::Dependency => is_dependency,
             Condition::HasPeers => {

@@ -1,10 +1,10 @@
 //! The table of situations: what happens to a service in a year of production.
 //!
-//! A [rota](super::rota) pairs the rows with services, and [`strikes`](super::strikes) turns one pair into steps. A new situation is a
-//! row here, and one in docs/reference/stacks.md.
+//! A row names a part of the [space of strikes](super::space), and says which of its points, victims and durations each round goes through.
+//! It leaves nothing out of that space. A [rota](super::rota) makes a cell of each row and each service that it concerns, and
+//! [`strikes`](super::strikes) turns one cell into steps. A new situation is a row here, and one in docs/reference/stacks.md.
 
 use super::draw::Draw;
-use super::test_faults::TestFault;
 use crate::model::scenario::{Action, Value, VerbId};
 
 /// One kind of trouble, which a drill causes several times.
@@ -32,8 +32,26 @@ pub(super) struct Situation {
     pub(super) length: Length,
     pub(super) replicas: Replicas,
     pub(super) course: Course,
-    /// How it comes about in a turmoil test, if turmoil has the fault.
-    pub(super) on_turmoil: Option<TestFault>,
+    /// What takes the place of `verbs` on a back end that does not see the exchanges inside a connection.
+    pub(super) on_links: Option<LinkFault>,
+}
+
+/// A fault of all links to or from a host.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum LinkFault {
+    CutInbound,
+    CutOutbound,
+    Latency,
+    Reordering,
+}
+
+impl LinkFault {
+    pub(super) const fn verbs(self) -> &'static [VerbId] {
+        match self {
+            Self::CutInbound | Self::CutOutbound => &[VerbId::Cut],
+            Self::Latency | Self::Reordering => &[VerbId::Link],
+        }
+    }
 }
 
 /// Which [points](super::points) of a service a situation goes through.
@@ -47,7 +65,7 @@ pub(super) enum Concern {
     Replies,
     /// Its file operations, the requests that it sends, its replies, and the gaps between its calls.
     Steps,
-    /// Each of those gaps, and one moment in a request.
+    /// The end of each of those gaps, one moment in a request, and the earlier part of each gap.
     Gaps,
     /// The main gap, and that moment.
     Outline,
@@ -55,6 +73,8 @@ pub(super) enum Concern {
     Readings,
     /// Each file operation that only [an aged system](super::ageing) does.
     RareCalls,
+    /// Each barrier that its tasks trigger.
+    Barriers,
 }
 
 impl Concern {
@@ -88,6 +108,8 @@ pub(super) enum Condition {
     HasFirstStart,
     /// Client programs make the load, so it can be suspended.
     HasClientPrograms,
+    /// The back end does not see inside connections. No kernel keeps them for a host that is not ready.
+    HasOpaqueLinks,
 }
 
 /// How long a fault lasts, or a host stays down.
@@ -135,6 +157,8 @@ pub(super) enum Course {
     ReplyInFlight,
     /// While it works, and again at the first messages of the new connection.
     AgainInHandshake,
+    /// The links to the host are held until just after its restart.
+    EarlyRequest,
     /// While the clients are suspended.
     WithoutLoad,
     /// While it works. The clients are suspended for most of the fault.
@@ -170,6 +194,8 @@ impl Course {
 }
 
 pub(crate) const POWER_LOSS: &str = "power loss";
+/// The key that ends the delay of a task early.
+pub(super) const UNTIL_OVERTAKEN: &str = "until_overtaken";
 const POWER_LOSS_WHEN_AGED: &str = "power loss when aged";
 
 const USUAL: Situation = Situation {
@@ -186,7 +212,7 @@ const USUAL: Situation = Situation {
     length: Length::Brief,
     replicas: Replicas::Varying,
     course: Course::AtWork,
-    on_turmoil: None,
+    on_links: None,
 };
 const OUTAGE: Situation = Situation {
     concern: Concern::Steps,
@@ -231,7 +257,6 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "crash",
         about: "The program is killed, and its machine stays up.",
-        on_turmoil: Some(TestFault::Crash),
         verbs: &[VerbId::Crash],
         values: sometimes_only_a_worker,
         ..OUTAGE
@@ -240,7 +265,6 @@ pub(super) const SITUATIONS: &[Situation] = &[
         name: POWER_LOSS,
         about: "The machine loses power, and may lose what it has not synced.",
         replicas: Replicas::Machine,
-        on_turmoil: Some(TestFault::PowerLoss),
         verbs: &[VerbId::Kill, VerbId::Restart],
         ..OUTAGE
     },
@@ -261,7 +285,6 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "interrupted first start",
         about: "The machine goes down during its first start, and again during the next.",
-        on_turmoil: Some(TestFault::Crash),
         verbs: &[VerbId::Kill, VerbId::Crash],
         conditions: &[Condition::HasFirstStart],
         strikes: 1,
@@ -271,11 +294,11 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "long pause",
         about: "The program is suspended for longer than most leases and timeouts last.",
-        on_turmoil: Some(TestFault::Pause),
         verbs: &[VerbId::Pause],
         concern: Concern::Gaps,
         strikes: 2,
         strikes_max: 3,
+        turns_max: 2,
         length: Length::Long,
         ..USUAL
     },
@@ -292,7 +315,6 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "long partition",
         about: "The host is cut off for longer than most leases and timeouts last.",
-        on_turmoil: Some(TestFault::Partition),
         verbs: &[VerbId::Isolate, VerbId::Partition],
         conditions: &[Condition::HasPeers, Condition::UsesNetwork],
         concern: Concern::Outline,
@@ -303,7 +325,6 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "clock forward",
         about: "The wall clock jumps forward by minutes or by a day.",
-        on_turmoil: Some(TestFault::ClockStep),
         verbs: &[VerbId::ClockStep],
         values: |action, draw| action.with("by", Value::Offset(clock_step_us(draw))),
         ..USUAL
@@ -311,7 +332,6 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "clock back",
         about: "The wall clock jumps back by minutes or by a day.",
-        on_turmoil: Some(TestFault::ClockStep),
         verbs: &[VerbId::ClockStep],
         values: |action, draw| action.with("by", Value::Offset(-clock_step_us(draw))),
         ..USUAL
@@ -325,7 +345,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "lost request",
         about: "A connection fails before the service has received the request.",
-        on_turmoil: Some(TestFault::CutInbound),
+        on_links: Some(LinkFault::CutInbound),
         conditions: &[Condition::IsCalled],
         concern: Concern::Requests,
         course: Course::RequestInFlight,
@@ -334,7 +354,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "lost reply",
         about: "The service carries out a request, and its caller never gets the reply.",
-        on_turmoil: Some(TestFault::CutOutbound),
+        on_links: Some(LinkFault::CutOutbound),
         conditions: &[Condition::Replies],
         concern: Concern::Replies,
         course: Course::ReplyInFlight,
@@ -343,7 +363,6 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "broken reconnect",
         about: "A connection is reset, and so is the handshake of the next one.",
-        on_turmoil: Some(TestFault::Reset),
         tests_reconnection: true,
         conditions: &[Condition::IsCalled],
         strikes: 6,
@@ -364,7 +383,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "late message",
         about: "Data on one connection is delayed, so that later data overtakes it.",
-        on_turmoil: Some(TestFault::Latency),
+        on_links: Some(LinkFault::Latency),
         verbs: &[VerbId::DelayConnection],
         values: |action, draw| action.with("by", draw.span(100, 1)),
         conditions: &[Condition::Tested, Condition::UsesNetwork],
@@ -373,7 +392,6 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "split message",
         about: "Messages arrive in pieces, so a read returns only part of one.",
-        on_turmoil: Some(TestFault::ShortReads),
         verbs: &[VerbId::ShortReads],
         conditions: &[Condition::Tested, Condition::UsesNetwork],
         ..LASTING
@@ -381,7 +399,6 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "truncated message",
         about: "The start of a message arrives, and then its connection is reset.",
-        on_turmoil: Some(TestFault::Truncation),
         verbs: &[VerbId::ResetMidMessage],
         conditions: &[Condition::Tested, Condition::UsesNetwork],
         ..LASTING
@@ -390,7 +407,7 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "reordered messages",
         about: "Messages arrive in another order than they were sent in.",
-        on_turmoil: Some(TestFault::Reordering),
+        on_links: Some(LinkFault::Reordering),
         ..LASTING
     },
     Situation {
@@ -469,7 +486,6 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "full disk",
         about: "Writes fail with ENOSPC, and a power loss may follow.",
-        on_turmoil: Some(TestFault::Disk),
         values: |action, _| action.with("state", "full"),
         ..DISK
     },
@@ -477,7 +493,6 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "stalled disk",
         about: "Syncs hang for a long time, and a power loss may follow.",
-        on_turmoil: Some(TestFault::Disk),
         values: |action, _| action.with("state", "stalled"),
         strikes: 2,
         length: Length::Long,
@@ -487,7 +502,6 @@ pub(super) const SITUATIONS: &[Situation] = &[
     Situation {
         name: "failed sync",
         about: "Syncs fail with EIO and drop their pages, and a power loss may follow.",
-        on_turmoil: Some(TestFault::FailedSync),
         verbs: &[VerbId::FailSync],
         ..DISK
     },
@@ -532,23 +546,26 @@ pub(super) const SITUATIONS: &[Situation] = &[
         strikes: 1,
         ..DISK
     },
-    // Without `verbs`, these concern only turmoil tests.
     Situation {
         name: "short write",
         about: "A write to a connection takes only a part of its bytes.",
-        on_turmoil: Some(TestFault::ShortWrites),
+        verbs: &[VerbId::ShortWrites],
         ..LASTING
     },
     Situation {
         name: "request during recovery",
         about: "Requests are waiting for the host when it starts again after a crash.",
-        on_turmoil: Some(TestFault::EarlyRequest),
+        verbs: &[VerbId::Kill],
+        conditions: &[Condition::HasOpaqueLinks],
+        course: Course::EarlyRequest,
         ..USUAL
     },
     Situation {
         name: "delayed task",
         about: "One task is held at a barrier while the others go on.",
-        on_turmoil: Some(TestFault::DelayedTask),
+        verbs: &[VerbId::DelayTask],
+        values: mostly_until_overtaken,
+        concern: Concern::Barriers,
         ..USUAL
     },
 ];
@@ -574,17 +591,29 @@ const BY_YIELD: &[&str] = &[
 ];
 
 impl Situation {
+    /// The most drills of one cell in a round, where those take milliseconds. A power loss finds most, since it also loses data.
+    pub(super) fn turns_max_if_cheap(&self) -> u64 {
+        if self.name == POWER_LOSS { 24 } else { 8 }
+    }
+
     /// Situations with a lower rank come earlier in a round.
     pub(super) fn rank(&self) -> u32 {
-        // Both kinds of aged drill continue from one snapshot, so they share a rank.
-        let own = if self.course == Course::Aged { POWER_LOSS_WHEN_AGED } else { self.name };
-        let names = BY_YIELD.iter().copied().chain(SITUATIONS.iter().map(|situation| situation.name));
-        (0..)
-            .zip(names)
-            .find(|(_, name)| *name == own)
-            .map(|(rank, _)| rank)
-            .expect("it is a row of the table")
+        if self.course == Course::Aged { rank_when_aged() } else { rank_of(self.name) }
     }
+}
+
+/// All aged drills continue from one snapshot, so they share a rank.
+pub(super) fn rank_when_aged() -> u32 {
+    rank_of(POWER_LOSS_WHEN_AGED)
+}
+
+fn rank_of(situation: &str) -> u32 {
+    let names = BY_YIELD.iter().copied().chain(SITUATIONS.iter().map(|situation| situation.name));
+    (0..)
+        .zip(names)
+        .find(|(_, name)| *name == situation)
+        .map(|(rank, _)| rank)
+        .expect("it is a row of the table")
 }
 
 /// One line on the situation of this name. `None` for a name that only another version has.
@@ -595,6 +624,11 @@ pub(crate) fn describe_situation(name: &str) -> Option<&'static str> {
 /// From minutes, as after a late NTP correction, to a day.
 fn clock_step_us(draw: &mut Draw<'_>) -> i64 {
     draw.one_of(&[2, 10, 60, 24 * 60]) * 60_000_000
+}
+
+/// Most races need another task to pass, which may take as long as the timeout of a client.
+fn mostly_until_overtaken(delay: Action, draw: &mut Draw<'_>) -> Action {
+    if draw.one_in(4).is_some() { delay } else { delay.with(UNTIL_OVERTAKEN, Value::Truth(true)) }
 }
 
 /// The OOM killer often takes one worker, and leaves its parent running.

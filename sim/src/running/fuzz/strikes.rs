@@ -7,21 +7,22 @@ use firedrill_world::HostIx;
 
 use super::activity::Routine;
 use super::ageing::AgedTurn;
-use super::aimed::{Aim, Episode};
 use super::draw::{GONE_AFTER, at};
-use super::rota::Pair;
+use super::episode::{Episode, MILLISECOND};
+use super::planner::Planner;
+use super::rota::CellPlan;
 use super::settings::HostSettings;
-use super::situations::{Course, Replicas};
+use super::situations::{Course, LinkFault, Replicas, UNTIL_OVERTAKEN};
+use super::slots::{RECOVERY_IN_TEST, Sequel, Slot};
+use super::space::symbol;
 use super::survey::Phase;
-use super::timing::Slot;
 use crate::model::file::Table;
 use crate::model::ordering::OrderByKey;
 use crate::model::record::FirstStart;
 use crate::model::scenario::{
-    Action, Breakpoint, CallFilter, Operation, Start, Step, StepIx, Target, Trigger, Value, VerbId,
+    Action, Breakpoint, CallFilter, Facility, Operation, Start, Step, Target, Trigger, Value, VerbId,
 };
 
-const MILLISECOND: Duration = Duration::from_millis(1);
 /// A supervisor restarts a program after a second, and a step that waits for its recovery has to be armed before that.
 const BEFORE_SUPERVISOR: Duration = Duration::from_millis(900);
 /// How many starts in a row a drill interrupts in its set-up.
@@ -31,30 +32,12 @@ const HANDSHAKE_MESSAGES: u64 = 4;
 /// During a long silence, clients work for a moment at these intervals. Pools notice a dead connection only when they use it.
 const CLIENTS_WORK_EVERY: Duration = Duration::from_secs(120);
 const CLIENTS_WORK: Duration = Duration::from_secs(3);
-
-/// The steps of one strike. Each counts from the one before it.
-#[derive(Default)]
-struct Strike(Vec<Step<Trigger>>);
-
-impl Strike {
-    fn add(&mut self, start: Start<Trigger>, action: Action, lasts: Duration) {
-        let lasts = action.verb.lasts().then_some(lasts.max(MILLISECOND));
-        self.0.push(Step { start, lasts, ..at(Duration::ZERO, action) });
-    }
-
-    fn later(&self, delay: Duration) -> Start<Trigger> {
-        Start::AfterStep(
-            StepIx(self.0.len().checked_sub(1).expect("a strike begins with a moment of its own")),
-            delay,
-        )
-    }
-
-    fn into_episode(self) -> Option<Episode> {
-        let first = self.0.first()?;
-        let begins = if let Start::At(at) = first.start { at } else { Breakpoint::of_step(first)?.from? };
-        Some((begins, self.0))
-    }
-}
+/// The share of reordered packets. Most have to be on time, or none would overtake another.
+const REORDERED_PPM: [u32; 3] = [100_000, 250_000, 500_000];
+/// How long after a restart the waiting requests arrive. A host may need a moment before it listens.
+const EARLY_REQUEST_MS: [u64; 5] = [1, 1, 3, 10, 30];
+/// How long a task waits at most for another to overtake it. That outlasts the usual timeouts of a test's clients.
+const OVERTAKEN_WITHIN: Duration = Duration::from_secs(9);
 
 /// The strikes of one drill.
 #[derive(Default)]
@@ -65,147 +48,233 @@ pub(super) struct Strikes {
 }
 
 impl Strikes {
-    fn add(&mut self, strike: Strike, position: Option<usize>) {
-        let breakpoint = strike.0.first().and_then(Breakpoint::of_step).cloned();
+    fn add(&mut self, episode: Episode, position: Option<usize>) {
+        let breakpoint = episode.steps.first().and_then(Breakpoint::of_step).cloned();
         self.points.extend(breakpoint.zip(position));
-        self.episodes.extend(strike.into_episode());
+        self.episodes.push(episode);
     }
 }
 
-impl<'a> Aim<'a> {
-    /// One episode for each slot. `round` counts how often earlier seeds have had this pair.
-    pub(super) fn strikes(&mut self, pair: &Pair, slots: &[Slot<'a>], round: u64) -> Strikes {
-        assert!(!pair.hosts.is_empty(), "the rota gives no turn to a pair without targets");
+impl<'a> Planner<'a> {
+    /// One episode for each slot. `round` counts how often earlier seeds have had this cell.
+    pub(super) fn strikes(&mut self, cell: &CellPlan, slots: &[Slot<'a>], round: u64) -> Strikes {
+        assert!(!cell.hosts.is_empty(), "the rota gives no turn to a cell without targets");
 
-        self.activity = self.survey.activity_of(&pair.hosts);
+        self.activity = self.survey.activity_of(&cell.hosts);
 
         let mut strikes = Strikes::default();
         for &slot in slots {
-            let mut strike = Strike::default();
-            match pair.situation.course {
+            let mut episode = Episode::default();
+            match cell.course() {
                 Course::AtWork | Course::AgainInRecovery | Course::ThenPowerLoss | Course::DuringStart => {
-                    self.during_work(&mut strike, pair, slot, round)
+                    self.during_work(&mut episode, cell, slot, round)
                 }
-                Course::FirstStart if self.drill.has_setup() => self.in_setup(&mut strike, pair),
-                Course::FirstStart => self.during_first_start(&mut strike, pair, slot),
-                Course::RequestInFlight | Course::ReplyInFlight => self.lose_message(&mut strike, pair, slot),
-                Course::AgainInHandshake => self.break_reconnect(&mut strike, pair, slot),
-                Course::WithoutLoad => self.without_load(&mut strike, pair, slot),
-                Course::Silence => self.silence(&mut strike, pair, slot),
-                Course::LoseBusiest | Course::LoseOthers => self.lose_members(&mut strike, pair, slot),
+                Course::FirstStart if self.rota.like.has_setup() => self.in_setup(&mut episode, cell),
+                Course::FirstStart => self.during_first_start(&mut episode, cell, slot),
+                Course::RequestInFlight | Course::ReplyInFlight => {
+                    self.lose_message(&mut episode, cell, slot)
+                }
+                Course::EarlyRequest => self.before_requests(&mut episode, cell, slot, round),
+                Course::AgainInHandshake => self.break_reconnect(&mut episode, cell, slot),
+                Course::WithoutLoad => self.without_load(&mut episode, cell, slot),
+                Course::Silence => self.silence(&mut episode, cell, slot),
+                Course::LoseBusiest | Course::LoseOthers => self.lose_members(&mut episode, cell, slot),
                 Course::Aged | Course::Procedure => unreachable!("such a drill has no slots"),
             }
-            strikes.add(strike, slot.mark.position);
+            strikes.episodes.extend(self.perhaps_split_writes(cell, slot));
+            strikes.add(episode, slot.mark.position);
         }
         strikes
     }
 
     /// The only strike of an aged drill.
-    pub(super) fn strike_when_aged(&mut self, pair: &Pair, turn: AgedTurn<'_>) -> Strikes {
+    pub(super) fn strike_when_aged(&mut self, cell: &CellPlan, turn: AgedTurn<'_>) -> Strikes {
         let AgedTurn { position, moment, fate } = turn;
         let start = Start::AfterEvent(Trigger::Breakpoint(moment.breakpoint.clone()), moment.delay);
 
-        let hosts = if pair.volume_sharers.is_empty() { vec![moment.host] } else { with_sharers(pair) };
+        let hosts = if cell.volume_sharers.is_empty() { vec![moment.host] } else { with_sharers(cell) };
 
-        let mut settings = (0..).map(HostIx).zip(HostSettings::of_all(self.drill));
+        let mut settings = (0..).map(HostIx).zip(HostSettings::of_all(self.rota.like));
         let has_own_fate = settings.any(|(host, settings)| hosts.contains(&host) && settings.sets_power_loss);
-        let fate = fate.filter(|_| pair.verb.id() == VerbId::Kill && !has_own_fate);
+        let fate = fate.filter(|_| cell.verb.id() == VerbId::Kill && !has_own_fate);
 
-        let mut strike = Strike::default();
-        self.fault(&mut strike, pair, start, Target::Hosts(hosts), GONE_AFTER);
+        let mut episode = Episode::default();
+        self.fault(&mut episode, cell, start, Target::Hosts(hosts), GONE_AFTER);
 
-        let restart = strike.0.iter_mut().find(|step| step.action.does(VerbId::Restart));
+        let restart = episode.steps.iter_mut().find(|step| step.action.does(VerbId::Restart));
         if let Some((restart, fate)) = restart.zip(fate) {
             let config = Table::parse(&format!("power_loss = '{fate}'")).expect("this is a table");
             restart.action = restart.action.clone().with("config", Value::Config(config));
         }
 
         let mut strikes = Strikes::default();
-        strikes.add(strike, Some(position));
+        strikes.add(episode, Some(position));
         strikes
     }
 
-    /// Adds the fault of a pair, with the restart that it may need.
+    /// Adds the fault of a cell, with the restart that it may need.
     fn fault(
         &mut self,
-        strike: &mut Strike,
-        pair: &Pair,
+        episode: &mut Episode,
+        cell: &CellPlan,
         start: Start<Trigger>,
         target: Target,
         lasts: Duration,
     ) {
-        let action = (pair.situation.values)(Action::new(pair.verb), &mut self.draw);
-        strike.add(start, self.aimed_at(action, target), lasts);
-
-        if pair.verb.id().takes_down() {
-            self.restart(strike, Target::DOWN, lasts);
-        }
+        let action = self.action_of(cell, target);
+        let lasts = if action.args.0.contains_key(UNTIL_OVERTAKEN) { OVERTAKEN_WITHIN } else { lasts };
+        self.add_fault(episode, start, action, lasts);
     }
 
-    fn restart(&self, strike: &mut Strike, target: Target, delay: Duration) {
-        let Some(restart) = self.draw.words.find(VerbId::Restart) else { return };
+    pub(super) fn action_of(&mut self, cell: &CellPlan, target: Target) -> Action {
+        let action = Action::new(cell.verb);
+        let inbound = |target| action.clone().with("from", Target::ALL).with("to", target);
 
-        // To restart a host by name cuts its power.
-        let allowed = self.hosts(restart);
-        if target.hosts().iter().all(|host| allowed.contains(host)) {
-            strike.add(strike.later(delay), Action::new(restart).with("target", target), Duration::ZERO);
-        }
-    }
-
-    fn during_work(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot<'a>, round: u64) {
-        let course = pair.situation.course;
-        let mut start = self.at_point(slot);
-        let target = self.victim(pair, &mut start, slot, round);
-
-        let comes_again = comes_again(pair, slot);
-        let lasts = if comes_again { slot.lasts.min(BEFORE_SUPERVISOR) } else { slot.lasts };
-        self.fault(strike, pair, start, target.clone(), lasts);
-
-        if comes_again {
-            self.during_recovery(strike, pair, target.hosts(), lasts);
-        } else if course == Course::DuringStart {
-            let delay = self.share(lasts, (0, 15));
-            self.restart(strike, target, delay);
-        } else if course == Course::ThenPowerLoss {
-            let mut delay = Duration::ZERO;
-            if ends_in_power_loss(course, slot) && target.symbol().is_none() {
-                delay = self.share(lasts, (50, 99));
-                self.restart(strike, target, delay);
+        match cell.on_links {
+            Some(LinkFault::CutInbound) => inbound(target),
+            Some(LinkFault::CutOutbound) => action.with("from", target).with("to", Target::ALL),
+            Some(LinkFault::Latency) => {
+                let usual = self.rota.like.net;
+                let longest = usual.latency_max.saturating_add(self.draw.span(100, 1));
+                inbound(target).with("latency", Value::Range(usual.latency_min, longest))
             }
-
-            // The program may have given up.
-            let elapsed = if strike.0.len() > 1 { delay } else { Duration::ZERO };
-            self.restart(strike, Target::DOWN, lasts - elapsed + MILLISECOND);
+            Some(LinkFault::Reordering) => {
+                inbound(Target::ALL).with("reorder", Value::Ppm(self.draw.one_of(&REORDERED_PPM)))
+            }
+            None => {
+                let mut action = (cell.situation.values)(action, &mut self.draw);
+                // The requests of an early start have to find their connections closed.
+                if cell.situation.verbs[0] == VerbId::Kill && cell.course() != Course::EarlyRequest {
+                    action = self.with_power_loss(action);
+                }
+                self.aimed_at(action, target)
+            }
         }
     }
 
-    fn victim(&mut self, pair: &Pair, start: &mut Start<Trigger>, slot: Slot<'a>, round: u64) -> Target {
-        let in_turn =
-            |turn: u64| pair.hosts[usize::try_from(turn % pair.hosts.len() as u64).unwrap_or_default()];
-        let host = match pair.situation.replicas {
-            Replicas::All => return Target::Hosts(pair.hosts.clone()),
-            Replicas::One => return Target::Hosts(vec![in_turn(round)]),
-            Replicas::Machine if !pair.volume_sharers.is_empty() && !comes_again(pair, slot) => {
-                return Target::Hosts(with_sharers(pair));
+    fn during_work(&mut self, episode: &mut Episode, cell: &CellPlan, slot: Slot<'a>, round: u64) {
+        let mut start = self.at_point(slot);
+        let target = self.victim(cell, &mut start, slot, round);
+
+        let is_supervised = slot.sequel == Sequel::InRecovery && self.backend.test().is_none();
+        let lasts = if is_supervised { slot.lasts.min(BEFORE_SUPERVISOR) } else { slot.lasts };
+        self.fault(episode, cell, start, target.clone(), lasts);
+
+        let power_loss_delay = match slot.sequel {
+            Sequel::InRecovery => return self.during_recovery(episode, cell, target.hosts(), lasts),
+            Sequel::AtFirstSync => return self.at_first_sync(episode, cell.hosts[0]),
+            Sequel::PowerLossDuring if target.symbol().is_none() => Some(self.share(lasts, (50, 99))),
+            Sequel::PowerLossAfter if target.symbol().is_none() => {
+                Some(lasts + self.moment(MILLISECOND, RECOVERY_IN_TEST.min(self.short_outage())))
+            }
+            Sequel::None if cell.course() == Course::DuringStart => Some(self.share(lasts, (0, 15))),
+            Sequel::None | Sequel::PowerLossDuring | Sequel::PowerLossAfter => None,
+        };
+
+        let mut elapsed = Duration::ZERO;
+        if let Some(delay) = power_loss_delay {
+            let start = episode.later(delay);
+            if self.cycle_power(episode, start, target) {
+                elapsed = delay;
+            }
+        }
+        if cell.course() == Course::ThenPowerLoss {
+            let start = episode.later(lasts.saturating_sub(elapsed) + MILLISECOND);
+            self.start_whoever_gave_up(episode, start);
+        }
+    }
+
+    fn at_first_sync(&mut self, episode: &mut Episode, host: HostIx) {
+        let hosts = [host];
+        let of_start =
+            self.survey.points_of(&hosts, Operation::Sync).filter(|point| point.phase == Phase::Recovery);
+        let seen = of_start.flat_map(|point| &point.seen).filter(|(other, _)| *other == host.0);
+        let syncs_of_start: usize = seen.map(|(_, moments)| moments.len()).sum();
+
+        let breakpoint = Breakpoint {
+            operation: Operation::Sync,
+            object: String::new(),
+            filter: CallFilter::default(),
+            nth: syncs_of_start as u64 + 1,
+            from: None,
+            on: vec![host.0],
+        };
+        let start = Start::AfterEvent(Trigger::Breakpoint(breakpoint), Duration::ZERO);
+        self.cycle_power(episode, start, Target::Hosts(vec![host]));
+    }
+
+    /// A crash between two parts of a write ends the stream inside a message, without an error.
+    fn perhaps_split_writes(&mut self, cell: &CellPlan, slot: Slot<'a>) -> Option<Episode> {
+        let is_at_send = slot.mark.point.is_some_and(|point| point.routine.operation.is_on_network());
+        let is_crash = cell.situation.verbs.first() == Some(&VerbId::Crash);
+        let verb = self
+            .draw
+            .words
+            .find(VerbId::ShortWrites)
+            .filter(|_| is_at_send && is_crash && self.may_add_faults())?;
+
+        let victims = self.rota.victims(verb.id());
+        if !cell.hosts.iter().all(|host| victims.contains(host)) || self.draw.one_in(2).is_some() {
+            return None;
+        }
+
+        let mut episode = Episode::default();
+        let action = Action::new(verb).with("target", Target::Hosts(cell.hosts.clone()));
+        episode.add(Start::At(Duration::ZERO), action, self.horizon);
+        Some(episode)
+    }
+
+    fn before_requests(&mut self, episode: &mut Episode, cell: &CellPlan, slot: Slot<'a>, round: u64) {
+        let target = Target::Hosts(vec![in_turn(cell, round + u64::from(slot.index))]);
+        let action = self.action_of(cell, target.clone());
+        let outage = self.add_fault(episode, Start::At(slot.from), action, slot.lasts);
+
+        let held = slot.lasts + Duration::from_millis(self.draw.one_of(&EARLY_REQUEST_MS));
+        let inbound = |verb| Action::new(verb).with("from", Target::ALL).with("to", target.clone());
+        if let Some(hold) = self.draw.words.find(VerbId::Hold) {
+            episode.add(Start::AfterStep(outage, Duration::ZERO), inbound(hold), held);
+        }
+
+        // A request follows its connection by one latency, which may be longer than the recovery.
+        if let Some(link) =
+            self.draw.words.find(VerbId::Link).filter(|_| self.rota.admits(VerbId::Link, target.hosts()[0]))
+        {
+            let least = self.rota.like.net.latency_min;
+            let quick = inbound(link).with("latency", Value::Range(least, least));
+            episode.add(Start::AfterStep(outage, slot.lasts), quick, RECOVERY_IN_TEST);
+        }
+    }
+
+    fn victim(&mut self, cell: &CellPlan, start: &mut Start<Trigger>, slot: Slot<'a>, round: u64) -> Target {
+        let needs = cell.verb.id().properties().needs;
+        if needs == Some(Facility::Barriers) {
+            return Target::THERE;
+        }
+
+        let host = match cell.replicas() {
+            Replicas::All if needs == Some(Facility::Streams) => return self.with_some_clients(cell),
+            Replicas::All => return Target::Hosts(cell.hosts.clone()),
+            Replicas::One => return Target::Hosts(vec![in_turn(cell, round)]),
+            Replicas::Machine if !cell.volume_sharers.is_empty() && slot.sequel != Sequel::InRecovery => {
+                return Target::Hosts(with_sharers(cell));
             }
             Replicas::Varying | Replicas::RoleHolder | Replicas::Machine => {
-                in_turn(round + u64::from(slot.index))
+                in_turn(cell, round + u64::from(slot.index))
             }
         };
 
         // The steps that follow have to name the same hosts.
-        let course = pair.situation.course;
-        let needs_names = comes_again(pair, slot) || ends_in_power_loss(course, slot);
-        let mut roles = self.roles(pair.verb);
-        roles.retain(|role| role.hosts.iter().all(|host| pair.hosts.contains(host)));
+        let needs_names = slot.sequel != Sequel::None;
+        let mut roles = self.rota.roles(cell.verb.id());
+        roles.retain(|role| role.hosts.iter().all(|host| cell.hosts.contains(host)));
         let watched = if let Start::AfterEvent(trigger, _) = start { trigger.hosts() } else { Vec::new() };
-        let is_own_call = !watched.is_empty() && watched.iter().all(|host| pair.hosts.contains(host));
+        let is_own_call = !watched.is_empty() && watched.iter().all(|host| cell.hosts.contains(host));
 
         let choice = self.draw.between((1, 6));
         // A point counts as tried only if the replica that is at it gets the fault.
-        if is_own_call && !slot.mark.is_repeated && pair.situation.replicas != Replicas::RoleHolder {
+        if is_own_call && !slot.mark.is_repeated && cell.replicas() != Replicas::RoleHolder {
             return match start {
-                _ if choice == 1 => Target::Hosts(pair.hosts.clone()),
+                _ if choice == 1 => Target::Hosts(cell.hosts.clone()),
                 _ if watched.len() == 1 => Target::Hosts(watched),
                 _ if !needs_names => Target::THERE,
                 Start::AfterEvent(trigger, _) if self.is_at_point(host, slot) => {
@@ -213,26 +282,42 @@ impl<'a> Aim<'a> {
                     Target::Hosts(vec![host])
                 }
                 Start::At(_) | Start::AfterStep(..) | Start::AfterEvent(..) => {
-                    Target::Hosts(pair.hosts.clone())
+                    Target::Hosts(cell.hosts.clone())
                 }
             };
         }
-        let wants_role = matches!(choice, 2 | 3) || pair.situation.replicas == Replicas::RoleHolder;
+        let wants_role = matches!(choice, 2 | 3) || cell.replicas() == Replicas::RoleHolder;
         if wants_role && !roles.is_empty() && !needs_names {
-            return Target::Symbol(self.draw.one_of(&roles).name.clone().into());
+            return symbol(self.draw.one_of(&Vec::from_iter(&roles)).name);
         }
 
         match choice {
-            1 => Target::Hosts(pair.hosts.clone()),
+            // Where links are opaque, a partition of all replicas from nobody would have no effect.
+            1 if self.backend.sees_exchanges() || cell.verb.id().harms_host() => {
+                Target::Hosts(cell.hosts.clone())
+            }
             2..=5 if is_own_call && watched.len() == 1 => Target::Hosts(watched),
             2..=5 if is_own_call && !needs_names => Target::THERE,
             _ => Target::Hosts(vec![host]),
         }
     }
 
-    /// Whether this replica came by the point of a slot in the survey.
+    /// All replicas. The clients of a test have no cells of their own, and the same bugs in their framing, so they are often added.
+    fn with_some_clients(&mut self, cell: &CellPlan) -> Target {
+        let mut hosts = cell.hosts.clone();
+        if let Some(rules) = self.backend.test()
+            && self.draw.one_in(2).is_some()
+        {
+            hosts.extend(
+                self.rota.victims(cell.verb.id()).into_iter().filter(|host| rules.clients.contains(host)),
+            );
+        }
+        Target::Hosts(hosts)
+    }
+
+    /// Whether this replica came by the point of a slot in the survey. That is unknown where replicas share their points.
     fn is_at_point(&self, host: HostIx, slot: Slot<'a>) -> bool {
-        let Some(point) = slot.mark.point else { return false };
+        let Some(point) = slot.mark.point.filter(|_| !self.backend.merges_replicas()) else { return false };
         let is_alike = |other: &Routine| {
             (other.host, other.operation, &other.object, &other.request)
                 == (host, point.routine.operation, &point.routine.object, &point.routine.request)
@@ -240,30 +325,36 @@ impl<'a> Aim<'a> {
         [&self.activity.routines, &self.activity.exchanges].into_iter().flatten().any(is_alike)
     }
 
-    fn during_recovery(&mut self, strike: &mut Strike, pair: &Pair, hosts: &[HostIx], lasts: Duration) {
-        let (start, host) = match self.at_start(Phase::Recovery, hosts) {
+    fn during_recovery(&mut self, episode: &mut Episode, cell: &CellPlan, hosts: &[HostIx], lasts: Duration) {
+        let (start, host) = match self.any_point_of_start(Phase::Recovery, hosts) {
             Some((breakpoint, host)) => (self.hit(breakpoint), host),
-            None => (strike.later(self.share(lasts, (1, 50))), self.draw.one_of(hosts)),
+            None => (episode.later(self.share(lasts, (1, 50))), self.draw.one_of(hosts)),
         };
-        self.fault(strike, pair, start, Target::Hosts(vec![host]), lasts);
+        self.fault(episode, cell, start, Target::Hosts(vec![host]), lasts);
     }
 
-    fn during_first_start(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot<'a>) {
-        let (start, host) = match self.at_start(Phase::Boot, &pair.hosts) {
+    fn during_first_start(&mut self, episode: &mut Episode, cell: &CellPlan, slot: Slot<'a>) {
+        let (start, victims) = match self.any_point_of_start(Phase::Boot, &cell.hosts) {
             Some((breakpoint, host)) => {
-                (self.hit(Breakpoint { from: Some(Duration::ZERO), ..breakpoint }), host)
+                let victims = self.victim_in_start(&breakpoint, host);
+                let at_call = self.hit(Breakpoint { from: Some(Duration::ZERO), ..breakpoint });
+                (self.perhaps_any_event().unwrap_or(at_call), victims)
             }
-            None => (Start::At(self.share(self.calm, (1, 20))), self.draw.one_of(&pair.hosts)),
+            None if self.backend.test().is_some() => {
+                let moment = self.moment(MILLISECOND, self.short_outage().min(RECOVERY_IN_TEST));
+                (Start::At(moment), vec![self.draw.one_of(&cell.hosts)])
+            }
+            None => (Start::At(self.share(self.calm, (1, 20))), vec![self.draw.one_of(&cell.hosts)]),
         };
 
         let lasts = slot.lasts.min(BEFORE_SUPERVISOR);
-        self.fault(strike, pair, start, Target::Hosts(vec![host]), lasts);
-        self.during_recovery(strike, pair, &[host], lasts);
+        self.fault(episode, cell, start, Target::Hosts(victims.clone()), lasts);
+        self.during_recovery(episode, cell, &victims, lasts);
     }
 
     /// Each such drill costs a set-up of its own, so it interrupts several starts.
-    fn in_setup(&mut self, strike: &mut Strike, pair: &Pair) {
-        let work = self.survey.work_of(&pair.service).expect("only a survey gives this situation a turn");
+    fn in_setup(&mut self, episode: &mut Episode, cell: &CellPlan) {
+        let work = self.survey.work_of(&cell.service).expect("only a survey gives this situation a turn");
         let FirstStart { syncs, sends } = work.first_start;
         let (operation, count) = if self.draw.between((1, syncs + sends)) <= syncs {
             (Operation::Sync, syncs)
@@ -284,32 +375,32 @@ impl<'a> Aim<'a> {
                     .between((interruption * stride + 1, (interruption + 1) * stride + 1))
                     .min(count),
                 from: (interruption == 0).then_some(Duration::ZERO),
-                on: vec![pair.hosts[0].0],
+                on: vec![cell.hosts[0].0],
             };
             let start = Start::AfterEvent(Trigger::Breakpoint(breakpoint), Duration::ZERO);
-            self.fault(strike, pair, start, Target::Hosts(vec![pair.hosts[0]]), BEFORE_SUPERVISOR);
+            self.fault(episode, cell, start, Target::Hosts(vec![cell.hosts[0]]), BEFORE_SUPERVISOR);
         }
     }
 
-    fn lose_message(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot<'a>) {
+    fn lose_message(&mut self, episode: &mut Episode, cell: &CellPlan, slot: Slot<'a>) {
         let routine = slot.mark.point.filter(|_| slot.mark.position.is_some()).map(|point| point.routine);
 
         // Where replies are not decoded, the reset comes shortly before one is due.
-        let awaited = routine.filter(|routine| {
-            routine.operation == Operation::Send && pair.situation.course == Course::ReplyInFlight
-        });
+        let awaited = routine
+            .filter(|routine| routine.operation == Operation::Send && cell.course() == Course::ReplyInFlight);
         let delay = awaited.map_or(Duration::ZERO, |send| send.latency * 9 / 10);
 
         let on_port = routine.filter(|routine| routine.operation.is_on_network());
-        strike.add(self.after(routine, delay, slot), reset(pair, on_port), Duration::ZERO);
+        episode.add(self.after(routine, delay, slot), reset(cell, on_port), Duration::ZERO);
     }
 
-    fn break_reconnect(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot<'a>) {
-        let request = self.request_to(&pair.hosts);
-        strike.add(self.after(request, Duration::ZERO, slot), reset(pair, request), Duration::ZERO);
+    fn break_reconnect(&mut self, episode: &mut Episode, cell: &CellPlan, slot: Slot<'a>) {
+        let request = self.request_to(&cell.hosts);
+        episode.add(self.after(request, Duration::ZERO, slot), reset(cell, request), Duration::ZERO);
 
         let Some(request) = request else {
-            return strike.add(strike.later(self.draw.span(1, 2)), reset(pair, None), Duration::ZERO);
+            episode.add(episode.later(self.draw.span(1, 2)), reset(cell, None), Duration::ZERO);
+            return;
         };
 
         // A subscriber sends nothing but its handshake, so it has no routine.
@@ -327,23 +418,23 @@ impl<'a> Aim<'a> {
             from: None,
             on: vec![self.draw.one_of(&callers)],
         };
-        strike.add(
+        episode.add(
             Start::AfterEvent(Trigger::Breakpoint(breakpoint), Duration::ZERO),
-            reset(pair, Some(request)),
+            reset(cell, Some(request)),
             Duration::ZERO,
         );
     }
 
-    fn silence(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot<'a>) {
-        self.fault(strike, pair, Start::At(slot.from), Target::Hosts(pair.hosts.clone()), slot.lasts);
+    fn silence(&mut self, episode: &mut Episode, cell: &CellPlan, slot: Slot<'a>) {
+        self.fault(episode, cell, Start::At(slot.from), Target::Hosts(cell.hosts.clone()), slot.lasts);
 
         // These pauses only save CPU time, and must not displace the fault itself.
-        let has_room = self.tuning.intensity.is_none_or(|most| most >= 3);
+        let has_room = self.rota.tuning.intensity.is_none_or(|most| most >= 3);
         if let Some(pause) = self.draw.words.find(VerbId::Pause).filter(|_| has_room) {
-            let allowed = self.hosts(pause);
-            if pair.hosts.iter().all(|host| allowed.contains(host)) {
-                let action = Action::new(pause).with("target", Target::Hosts(pair.hosts.clone()));
-                strike.add(Start::At(slot.from), action, slot.lasts - CLIENTS_WORK);
+            let allowed = self.rota.victims(VerbId::Pause);
+            if cell.hosts.iter().all(|host| allowed.contains(host)) {
+                let action = Action::new(pause).with("target", Target::Hosts(cell.hosts.clone()));
+                episode.add(Start::At(slot.from), action, slot.lasts - CLIENTS_WORK);
             }
 
             let clients = self.pausable_clients();
@@ -351,7 +442,7 @@ impl<'a> Aim<'a> {
                 let action = Action::new(pause).with("target", Target::Hosts(clients));
                 let until = slot.from + slot.lasts - CLIENTS_WORK_EVERY;
                 let first = at(slot.from + CLIENTS_WORK, action);
-                strike.0.push(Step {
+                episode.steps.push(Step {
                     lasts: Some(CLIENTS_WORK_EVERY - CLIENTS_WORK),
                     every: Some(CLIENTS_WORK_EVERY),
                     until: Some(until),
@@ -361,13 +452,10 @@ impl<'a> Aim<'a> {
         }
 
         // A program may have given up.
-        if let Some(restart) = self.draw.words.find(VerbId::Restart) {
-            let action = Action::new(restart).with("target", Target::DOWN);
-            strike.add(Start::At(slot.from + slot.lasts + MILLISECOND), action, Duration::ZERO);
-        }
+        self.start_whoever_gave_up(episode, Start::At(slot.from + slot.lasts + MILLISECOND));
     }
 
-    fn without_load(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot<'a>) {
+    fn without_load(&mut self, episode: &mut Episode, cell: &CellPlan, slot: Slot<'a>) {
         let Some(pause) = self.draw.words.find(VerbId::Pause) else { return };
         let clients = self.pausable_clients();
 
@@ -376,16 +464,16 @@ impl<'a> Aim<'a> {
         let request = routines.into_iter().find(|routine| routine.operation == Operation::Send);
         let start =
             self.after(request, request.map_or(Duration::ZERO, |request| request.period * 9 / 10), slot);
-        strike.add(start, Action::new(pause).with("target", Target::Hosts(clients)), slot.lasts);
+        episode.add(start, Action::new(pause).with("target", Target::Hosts(clients)), slot.lasts);
 
         // Most of the quiet time comes afterwards, for heartbeats and idle timers to notice.
-        let start = strike.later(self.share(slot.lasts, (2, 5)));
+        let start = episode.later(self.share(slot.lasts, (2, 5)));
         let lasts = self.share(slot.lasts, (2, 8));
-        self.fault(strike, pair, start, Target::Hosts(pair.hosts.clone()), lasts);
+        self.fault(episode, cell, start, Target::Hosts(cell.hosts.clone()), lasts);
     }
 
-    fn lose_members(&mut self, strike: &mut Strike, pair: &Pair, slot: Slot<'a>) {
-        let Some(service) = self.stack.and_then(|stack| stack.service_of(pair.hosts[0])) else { return };
+    fn lose_members(&mut self, episode: &mut Episode, cell: &CellPlan, slot: Slot<'a>) {
+        let Some(service) = self.stack.and_then(|stack| stack.service_of(cell.hosts[0])) else { return };
         let answers = |host: &HostIx| -> u64 {
             let routines = self.activity.of_hosts(&[*host]);
             routines
@@ -395,12 +483,12 @@ impl<'a> Aim<'a> {
                 .sum()
         };
 
-        let mut left = pair.hosts.clone();
+        let mut left = cell.hosts.clone();
         left.order_by_key(|host| Reverse(answers(host)));
         let busiest = left.remove(0);
 
         let mut lost = Vec::new();
-        if pair.situation.course == Course::LoseBusiest || left.is_empty() {
+        if cell.course() == Course::LoseBusiest || left.is_empty() {
             lost.push(busiest);
         }
         while lost.len() < service.may_lose && !left.is_empty() {
@@ -409,32 +497,27 @@ impl<'a> Aim<'a> {
         lost.sort_unstable();
 
         let start = self.at_point(slot);
-        strike.add(start, Action::new(pair.verb).with("target", Target::Hosts(lost)), Duration::ZERO);
+        episode.add(start, Action::new(cell.verb).with("target", Target::Hosts(lost)), Duration::ZERO);
     }
 }
 
 /// A shared volume loses unsynced data only if all these hosts lose power together.
-fn with_sharers(pair: &Pair) -> Vec<HostIx> {
-    let mut hosts = [&pair.hosts[..], &pair.volume_sharers].concat();
+fn with_sharers(cell: &CellPlan) -> Vec<HostIx> {
+    let mut hosts = [&cell.hosts[..], &cell.volume_sharers].concat();
     hosts.sort_unstable();
     hosts.dedup();
     hosts
 }
 
-/// The recovery of a dependency is not under test.
-fn comes_again(pair: &Pair, slot: Slot<'_>) -> bool {
-    pair.situation.course == Course::AgainInRecovery && !pair.is_of_dependency && [1, 3].contains(&slot.index)
-}
-
-/// A restart would hide what the fault did to the program's memory, so the first of several strikes has none.
-fn ends_in_power_loss(course: Course, slot: Slot<'_>) -> bool {
-    course == Course::ThenPowerLoss && (slot.index > 0 || slot.count == 1)
+/// The replica whose turn it is.
+fn in_turn(cell: &CellPlan, turn: u64) -> HostIx {
+    cell.hosts[usize::try_from(turn % cell.hosts.len() as u64).expect("it is less than a length")]
 }
 
 /// Resets the connections that carry such requests. Those that the service itself has opened stay, so it can finish its work.
-fn reset(pair: &Pair, request: Option<&Routine>) -> Action {
+fn reset(cell: &CellPlan, request: Option<&Routine>) -> Action {
     let port = request.and_then(|request| request.object.parse().ok());
-    Action::new(pair.verb)
-        .with("target", Target::Hosts(pair.hosts.clone()))
+    Action::new(cell.verb)
+        .with("target", Target::Hosts(cell.hosts.clone()))
         .with_some("port", port.map(Value::Count))
 }

@@ -1,4 +1,4 @@
-//! Where random drills of programs can aim: the calls and rare lines of a run without faults, and of the restart that ends it.
+//! Where random drills can aim: the calls and rare lines of a run without faults, and of the restart that ends it.
 //!
 //! Absent: any knowledge of a server. A point is known by its operation and by the shape of its path, port or line.
 
@@ -9,21 +9,25 @@ use std::time::Duration;
 use firedrill_world::{HostIx, micros};
 use serde::{Deserialize, Serialize};
 
-use super::activity::{Activity, Routine, replies_in_writes};
+use super::activity::{Activity, Routine, replies_in_context, replies_in_writes};
+use super::backend::TestRules;
 use super::draw::{at, calm_ms};
+use super::rota::Rota;
 use super::settings::clients;
 use super::stack::offered;
 use crate::model::ordering::{Gather, OrderByKey};
-use crate::model::record::{Call, CallerSpan, EventKind, Record, ServiceWork, UsualRequest};
+use crate::model::record::{Call, CallerSpan, Event, EventKind, Record, ServiceWork, UsualRequest};
 use crate::model::scenario::stack::Service;
 use crate::model::scenario::{
-    Action, Breakpoint, Dialect, DrillSpec, Operation, RESUMES, Resumes, STAYS_UP, Target, VerbId,
+    Action, Breakpoint, Dialect, DrillSpec, Facility, Operation, RESUMES, Resumes, STAYS_UP, Target, VerbId,
 };
 
 /// How long the programs are watched after their restart.
 const RECOVERY: Duration = Duration::from_secs(5);
 /// No budget ends the survey, so it sees only the beginning of a long drill.
 pub(super) const OBSERVED_MAX: Duration = Duration::from_secs(60);
+/// State machines have no long periods of their own, and may handle millions of inputs in a minute.
+const OBSERVED_OF_MACHINES: Duration = Duration::from_secs(20);
 /// What a host does more often than this is routine.
 const RARE_MAX: usize = 4;
 /// How many of a point's moments are kept for each host.
@@ -43,6 +47,8 @@ pub(super) enum Phase {
     Boot,
     Service,
     Recovery,
+    /// Only after a fault, perhaps of another host.
+    Reaction,
 }
 
 /// Calls or lines that are alike.
@@ -52,6 +58,8 @@ pub(super) struct Point {
     pub(super) operation: Operation,
     /// As a breakpoint has it.
     pub(super) object: String,
+    /// For a state machine, the input that it has handled.
+    pub(super) follows: Option<String>,
     /// The first moments at which each host came by, in microseconds.
     pub(super) seen: Vec<(usize, Vec<u64>)>,
 }
@@ -93,13 +101,32 @@ pub(super) struct RareMoment {
     pub(super) delay: Duration,
 }
 
+/// A packet of a turmoil test.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Packet {
+    pub(super) sent: Duration,
+    pub(super) ends: [HostIx; 2],
+}
+
+impl Packet {
+    pub(super) fn joins(self, one: HostIx, other: HostIx) -> bool {
+        self.ends == [one, other] || self.ends == [other, one]
+    }
+}
+
+/// One time that a host has come by a point.
+pub(super) struct Sighting {
+    pub(super) phase: Phase,
+    pub(super) call: Call,
+}
+
 /// What a run without faults has shown.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Survey {
+pub struct Survey {
     pub(super) points: Vec<Point>,
     pub(super) activity: Activity,
     /// The activity during the work of each service that is idle for much of the drill, with the hosts of that service.
-    short_activities: Vec<(Vec<HostIx>, Activity)>,
+    pub(super) short_activities: Vec<(Vec<HostIx>, Activity)>,
     pub(super) services: Vec<ServiceWork>,
     /// What its services have answered.
     pub(super) usual_requests: Vec<UsualRequest>,
@@ -111,13 +138,19 @@ pub(crate) struct Survey {
     /// What [a longer run](super::ageing) has added, if there was one.
     pub(super) rare_points: Vec<RarePoint>,
     pub(crate) age: Option<Age>,
+    /// The remaining fields are those of [a turmoil test](super::survey_of_test).
+    pub(super) test: Option<TestRules>,
+    /// In the order in which they were sent.
+    pub(super) packets: Vec<Packet>,
+    /// What each host uses.
+    pub(super) facilities: Vec<(HostIx, Facility)>,
 }
 
 impl Survey {
     /// The drill to learn from. It runs each command that the file offers.
     pub(crate) fn drill(like: &DrillSpec, spared: &[HostIx], words: &Dialect) -> DrillSpec {
         let stack = &like.stack;
-        let limit = like.time_limit.min(OBSERVED_MAX);
+        let limit = observed(like, words);
         let commands = stack.iter().flat_map(|stack| offered(stack, words));
         let mut steps: Vec<_> = commands.map(|command| at(limit / 2, command)).collect();
         let may_restart = |host: &HostIx| {
@@ -150,30 +183,20 @@ impl Survey {
         }
     }
 
-    /// Of the run of [`Survey::drill`], with its story and its calls.
-    pub(crate) fn of(like: &DrillSpec, record: &Record) -> Self {
-        let (limit_us, names) = (micros(like.time_limit.min(OBSERVED_MAX)), like.host_names());
+    /// Of the run of [`Survey::drill`], with its story and its calls. `rota` has no survey yet.
+    pub(crate) fn of(rota: Rota<'_>, record: &Record) -> Self {
+        let like = rota.like;
+        let limit_us = micros(observed(like, rota.words));
         let booted_us = if like.has_setup() { 1 } else { calm_ms(limit_us / 1_000) * 1_000 };
-        let lines = record.story.iter().filter(|entry| entry.kind == EventKind::Output);
-        let lines = lines.filter_map(|entry| {
-            let host = names.iter().position(|name| Some(*name) == entry.node.as_deref())?;
-            Some((entry.at_us, host, Operation::Log, phrase(&entry.text, &names)?))
-        });
 
-        let calls: Vec<Call> = record
-            .calls
-            .iter()
-            .map(|call| Call {
-                object: shape(call),
-                site: String::new(),
-                exchange: call.exchange.clone(),
-                during: call.during.clone(),
-                ..*call
-            })
-            .collect();
+        let calls = reduced(rota, &record.calls);
         let in_service_us = booted_us..=limit_us.saturating_sub(1);
         let mut activity = Activity::of(&calls, &clients(like), in_service_us.clone());
         activity.replies_in_writes = replies_in_writes(&calls, record.basis.learned.as_deref());
+        activity.replies_in_context = replies_in_context(&calls, &in_service_us);
+        if rota.backend().merges_replicas() {
+            activity.routines.iter_mut().for_each(|routine| routine.gaps.clear());
+        }
 
         let mut short_activities = Vec::new();
         for service in like.stack.iter().flat_map(|stack| &stack.services) {
@@ -182,34 +205,25 @@ impl Survey {
                 short_activities.push((service.hosts.clone(), during_work));
             }
         }
-        let outputs = calls.into_iter().filter(|call| call.operation.is_output());
-        let calls = outputs.map(|call| (call.at_us, call.host, call.operation, call.object));
-        let mut points: BTreeMap<_, BTreeMap<usize, Vec<u64>>> = BTreeMap::new();
-        for (at_us, host, operation, object) in calls.chain(lines) {
-            let phase = match at_us {
-                _ if at_us >= limit_us => Phase::Recovery,
-                _ if at_us >= booted_us => Phase::Service,
-                _ => Phase::Boot,
-            };
-            let moments = points.entry((phase, operation, object)).or_default().entry(host).or_default();
-            if moments.len() < MOMENTS_MAX {
-                moments.push(at_us);
-            }
-        }
-        let point = |((phase, operation, object), seen): (_, BTreeMap<_, _>)| Point {
-            phase,
-            operation,
-            object,
-            seen: seen.into_iter().collect(),
+
+        // The story of a state machine has its events, and no log.
+        let lines = if rota.words.capabilities.programs { lines(like, record) } else { Vec::new() };
+        let phase_at = |at_us| match at_us {
+            _ if at_us >= limit_us => Phase::Recovery,
+            _ if at_us >= booted_us => Phase::Service,
+            _ => Phase::Boot,
         };
-        let mut points: Vec<Point> = points.into_iter().map(point).collect();
+        let steps = calls.into_iter().filter(|call| call.operation.is_step());
+        let mut points =
+            gather_points(steps.chain(lines).map(|call| Sighting { phase: phase_at(call.at_us), call }));
+
         // A line that every start prints, or that comes all the time, marks no moment.
         let at_boot = points.iter().filter(|point| point.phase == Phase::Boot);
         let at_boot: BTreeSet<_> = at_boot.map(|point| (point.object.clone(), hosts(point))).gather();
         let stack = &like.stack;
         let replicas = |host| {
             let service = stack.as_ref().and_then(|stack| stack.service_of(HostIx(host)));
-            service.map_or(names.len(), |service| service.hosts.len())
+            service.map_or(like.hosts.len(), |service| service.hosts.len())
         };
         points.retain(|point| {
             let is_of_a_role = point.seen.len() < replicas(point.seen[0].0);
@@ -225,9 +239,21 @@ impl Survey {
             has_history: !record.history.entries.is_empty(),
             booted_us,
             limit_us,
-            rare_points: Vec::new(),
-            age: None,
+            ..Self::default()
         }
+    }
+
+    pub(crate) const fn is_of_test(&self) -> bool {
+        self.test.is_some()
+    }
+
+    /// Whether the usual work comes by a point all the time.
+    pub(super) fn is_routine(&self, point: &Point) -> bool {
+        let likeness = (point.operation, &point.object, &point.follows);
+        self.activity
+            .routines
+            .iter()
+            .any(|routine| (routine.operation, &routine.object, &routine.follows) == likeness)
     }
 
     /// A drill without faults whose clients end as soon as each `GET` has succeeded, so that the testbed repeats those. `None` without any.
@@ -316,6 +342,69 @@ impl Survey {
     }
 }
 
+/// How long the survey runs without a fault.
+fn observed(like: &DrillSpec, words: &Dialect) -> Duration {
+    like.time_limit.min(if words.capabilities.programs { OBSERVED_MAX } else { OBSERVED_OF_MACHINES })
+}
+
+/// The calls with the shapes of their objects, each as a call of the first of its host's [lookalikes](Rota::lookalikes).
+pub(super) fn reduced(rota: Rota<'_>, calls: &[Call]) -> Vec<Call> {
+    let lookalikes = rota.lookalikes();
+
+    let reduce = |call: &Call| Call {
+        host: lookalikes.get(call.host).map_or(call.host, |hosts| hosts[0].0),
+        object: shape(call),
+        site: String::new(),
+        exchange: call.exchange.clone(),
+        during: call.during.clone(),
+        follows: call.follows.clone(),
+        ..*call
+    };
+    calls.iter().map(reduce).collect()
+}
+
+/// The lines of a story as calls, by their constant parts.
+pub(super) fn lines(like: &DrillSpec, record: &Record) -> Vec<Call> {
+    let names = like.host_names();
+
+    let call = |entry: &Event| {
+        Some(Call {
+            at_us: entry.at_us,
+            host: names.iter().position(|name| Some(*name) == entry.node.as_deref())?,
+            operation: Operation::Log,
+            object: phrase(&entry.text, &names)?,
+            exchange: None,
+            site: String::new(),
+            during: None,
+            follows: None,
+        })
+    };
+    record.story.iter().filter(|entry| entry.kind == EventKind::Output).filter_map(call).collect()
+}
+
+pub(super) fn gather_points(sightings: impl Iterator<Item = Sighting>) -> Vec<Point> {
+    let mut points: BTreeMap<_, BTreeMap<usize, Vec<u64>>> = BTreeMap::new();
+    for Sighting { phase, call } in sightings {
+        let moments = points
+            .entry((phase, call.operation, call.object, call.follows))
+            .or_default()
+            .entry(call.host)
+            .or_default();
+        if moments.len() < MOMENTS_MAX {
+            moments.push(call.at_us);
+        }
+    }
+
+    let point = |((phase, operation, object, follows), seen): (_, BTreeMap<_, _>)| Point {
+        phase,
+        operation,
+        object,
+        follows,
+        seen: seen.into_iter().collect(),
+    };
+    points.into_iter().map(point).collect()
+}
+
 /// The first and the last request of a service, if they span much less than the work of the whole stack.
 fn short_work(
     like: &DrillSpec,
@@ -372,14 +461,14 @@ fn hosts(point: &Point) -> Vec<usize> {
 
 /// The port of a call, or the end of its path with `*` for each number or id.
 pub(crate) fn shape(Call { operation, object, .. }: &Call) -> String {
-    if operation.is_on_network() || *operation == Operation::Clock {
+    if !operation.is_on_file() {
         return object.clone();
     }
     crate::model::scenario::file_kind(object)
 }
 
 /// The longest run of words in a line that has no number and no host in it.
-pub(super) fn phrase(line: &str, hosts: &[&str]) -> Option<String> {
+fn phrase(line: &str, hosts: &[&str]) -> Option<String> {
     let is_plain = |char: char| char.is_ascii_alphanumeric() || [' ', '_', '-'].contains(&char);
     let varies = |word: &&str| word.contains(char::is_numeric) || word.len() > 1 && hosts.contains(word);
     let runs = line.split(|char| !is_plain(char)).flat_map(|clause| {
@@ -405,6 +494,7 @@ mod tests {
             exchange: None,
             site: String::new(),
             during: None,
+            follows: None,
         };
         assert_eq!(shape(&call("db-1.data/member/wal/00af-0001.wal")), "wal/*-*.wal");
         assert_eq!(shape(&call("journal")), "journal");

@@ -116,6 +116,7 @@ fn subject_hash(scenario: &DrillSpec) -> u128 {
         finding: _,
         may_run_longer: _,
         purpose: _,
+        fault_pair: _,
         secrets_of_nodes: _,
     } = scenario;
 

@@ -1,4 +1,4 @@
-//! The system calls of programs, as far as steps wait for them or a run keeps them.
+//! The system calls of programs and the calls of state machines, as far as steps wait for them or a run keeps them.
 //!
 //! Watching changes nothing in a run until a [breakpoint](crate::model::scenario::Operation) is hit.
 
@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use firedrill_world::{HostIx, Instant};
+use firedrill_world::{Handled, HostIx, Instant, Machine, Trigger};
 
 use crate::model::record::{Call, FirstStart, InFlight};
 use crate::model::scenario::{Breakpoint, Operation, RequestKind, StepIx};
@@ -42,6 +42,8 @@ struct State {
     /// The request of each built-in client that waits for an answer, and how many there have been.
     in_flight: BTreeMap<HostIx, InFlight>,
     requests: u64,
+    /// The kind of the last request, and of the last reply, by host, operation, peer and port.
+    last_exchanges: BTreeMap<(HostIx, Operation, HostIx, u16), RequestKind>,
     /// The hosts whose programs are in their first start.
     starting: BTreeSet<HostIx>,
     first_starts: BTreeMap<HostIx, FirstStart>,
@@ -136,6 +138,46 @@ impl Calls {
     pub(crate) fn other_kinds(&self, step: StepIx) -> Vec<String> {
         let state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
         state.other_kinds.get(&step).into_iter().flatten().cloned().collect()
+    }
+
+    /// Counts what a state machine has done with one input.
+    pub(crate) fn note_handled<M: Machine>(&self, handled: &Handled<'_, M>) {
+        let Some((summary, mut state)) = handled.effects.summary().zip(self.state()) else { return };
+
+        let input = match handled.trigger {
+            Trigger::Boot => "boot",
+            Trigger::Wake => "timer",
+            Trigger::Deliver | Trigger::Answered(_) => "message",
+            Trigger::Request(_) => "request",
+            Trigger::Persisted(_) => "write",
+            Trigger::Stop => "stop",
+        };
+        let mut note = |operation, object: &str, follows: Option<&str>| {
+            let call = Call {
+                at_us: 0,
+                host: handled.host.0,
+                operation,
+                object: object.to_owned(),
+                exchange: None,
+                site: String::new(),
+                during: None,
+                follows: follows.map(str::to_owned),
+            };
+            state.note(handled.at, call, String::new);
+        };
+
+        if handled.trigger == Trigger::Wake {
+            note(Operation::Timer, "", None);
+        }
+        if summary.has_written {
+            note(Operation::Write, "", Some(input));
+        }
+        for kind in &summary.kinds_sent {
+            note(Operation::Message, kind, Some(input));
+        }
+        if !handled.effects.responses().is_empty() {
+            note(Operation::Answer, "", Some(input));
+        }
     }
 
     /// Counts a line for the breakpoints whose text it `has`.
@@ -320,6 +362,7 @@ impl CallWatch {
             exchange: None,
             site: String::new(),
             during: None,
+            follows: None,
         };
         self.calls.state().is_some_and(|mut state| state.note(now, call, site))
     }
@@ -342,6 +385,10 @@ impl CallWatch {
         };
         let (host, peer) =
             if operation == Operation::Request { (caller, self.host) } else { (self.host, caller) };
+        let follows = match state.last_exchanges.insert((host, operation, peer, port), kind.clone()) {
+            Some(RequestKind::Decoded(previous)) => Some(previous),
+            Some(RequestKind::Place(_)) | None => None,
+        };
         let exchange = Some((peer.0, kind));
         let call = Call {
             at_us: 0,
@@ -351,6 +398,7 @@ impl CallWatch {
             exchange,
             site: String::new(),
             during: None,
+            follows,
         };
         state.note(now, call, String::new)
     }

@@ -226,7 +226,7 @@ impl<S: System> Words<S> {
         let mut words = Self {
             dialect: Dialect {
                 vocabulary: Vocabulary::default(),
-                capabilities: S::linux().map_or_else(Capabilities::default, |_| Capabilities::LINUX),
+                capabilities: S::linux().map_or(Capabilities::MACHINES, |_| Capabilities::LINUX),
                 credentials_of: Some(|stack| S::linux().map_or_else(Vec::new, |it| it.credentials_of(stack))),
             },
             events: Vec::new(),

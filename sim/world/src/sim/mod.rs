@@ -207,6 +207,12 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
         self.capture = Some(Capture::new(self.hosts.len()));
     }
 
+    /// Lets observers see [`Effects::summary`] from now on.
+    #[doc(hidden)]
+    pub fn summarize_outputs(&mut self) {
+        self.effects.summary = Some(crate::machine::OutputSummary::default());
+    }
+
     /// True time of the run.
     pub fn now(&self) -> Instant {
         self.now
@@ -529,6 +535,9 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
             self.feel_clock_faults(index);
         }
         self.schedule_wake(host, deadline);
+        if self.effects.summary.is_some() {
+            self.effects.summarize();
+        }
         // Most inputs leave nothing to send or to write.
         if !(self.effects.sends.is_empty() && self.effects.swallowed.is_empty()) {
             self.send_left(host);

@@ -223,9 +223,7 @@ impl Stack {
             is_dependency: is_service && fields.bool("dependency", problems) == Some(true),
             is_shorthand: false,
             fails_over: is_service && fields.bool("failover", problems) == Some(true),
-            tries_failover: is_service
-                && runs_ready_made_program(table)
-                && fields.entry("failover").is_none(),
+            tries_failover: is_service && fields.entry("failover").is_none(),
             may_lose: is_service.then(|| fields.size("may_lose", problems)).flatten().unwrap_or_default(),
             table: Table { span, ..table.clone() },
         });
