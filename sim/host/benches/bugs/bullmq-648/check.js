@@ -1,0 +1,20 @@
+// Submits one more job, and waits for its result.
+const { setTimeout: sleep } = require("node:timers/promises");
+const { Queue } = require("bullmq");
+
+const queue = new Queue("jobs", { connection: { host: "redis", commandTimeout: 2000 } });
+
+async function check() {
+  await queue.add("record", { number: "last" });
+  await sleep(5000);
+  const redis = await queue.client;
+  if (!(await redis.sismember("done", "last"))) throw new Error("the new job has not run");
+}
+
+check().then(
+  () => process.exit(0),
+  (error) => {
+    console.log(error.message);
+    process.exit(75);
+  },
+);
