@@ -156,7 +156,7 @@ fn init_aims_a_visit_at_the_application_of_a_compose_file() {
     assert_eq!(code, 0, "{out}{err}");
 
     let drill = stack.read("stack.toml");
-    for part in ["[visit]", "service = \"shop\"", "must_judge = \"played\""] {
+    for part in ["[visit]", "service = \"shop\"", "must_judge = \"played\"", "settle_within = \"2min\""] {
         assert!(drill.contains(part), "{part} is not in {drill}");
     }
     assert!(stack.read("visit.sh").contains("url=http://shop:3000"));

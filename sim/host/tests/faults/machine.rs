@@ -63,6 +63,21 @@ fn dirty_pages_keep_their_age_across_a_crash_whatever_the_wall_clock_does() {
 }
 
 #[test]
+fn a_power_loss_can_cut_appends_short_or_lose_an_overtaken_write() {
+    let found = |fate: &str, writes: &str| {
+        contents(8, &format!("power_loss = '{fate}'"), &[&run("1s", writes), "at = '2s', restart = 'db'"])
+    };
+
+    let cut = found("cut", "printf a >>file; printf b >>file");
+    assert!(cut.iter().all(|content| ["old", "old a", "old ab"].contains(&&**content)), "{cut:?}");
+    assert!(cut.iter().any(|content| content != "old ab"), "{cut:?}");
+
+    // The two writes are in different sectors, and the shell drops the zeros between them.
+    let both = "printf new | dd of=file conv=notrunc; printf end | dd of=file bs=8192 seek=1 conv=notrunc";
+    assert_eq!(found("reordered", both), ["old end"]);
+}
+
+#[test]
 fn a_power_loss_at_the_first_moment_leaves_the_setup() {
     assert_eq!(contents(1, "power_loss = 'lost'", &["at = '0s', restart = 'db'"]), ["old"]);
 }

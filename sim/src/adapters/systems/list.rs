@@ -29,6 +29,7 @@ pub(super) fn list<S: Driver>(out: &mut dyn Write) -> io::Result<()> {
             ("message", "It has sent a message. `kind` names a `frame_kind`."),
             ("write", "It has handed a record to its disk, where that is not durable yet."),
             ("answer", "It has answered a client."),
+            ("any", "One of those three. For each, `follows` names the input that it has just handled."),
             ("timer", "It has handled its timer."),
         ];
         section("Calls of a node, for `when = { call = … }`", &rows(&calls, |call| *call), out)?;

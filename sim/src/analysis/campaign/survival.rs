@@ -555,11 +555,9 @@ impl Survival {
             ));
         }
         if self.pairs > 0 {
-            caveats.push(format!(
-                "Pairs of faults: {} of {} were tried. More seeds try more.",
-                self.tried_pairs.len(),
-                self.pairs
-            ));
+            let tried = self.tried_pairs.len();
+            let rest = if tried < self.pairs { " Likely pairs come most often, and further seeds try others." } else { "" };
+            caveats.push(format!("Pairs of faults: {tried} of {} were tried.{rest}", self.pairs));
         }
         caveats.extend(self.age.iter().map(describe_age));
         if !self.disposable.is_empty() {

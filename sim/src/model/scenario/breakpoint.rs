@@ -523,6 +523,26 @@ impl Breakpoint {
         })
     }
 
+    /// Reports the keys that the call of a state machine cannot have. Returns whether there is none.
+    pub(super) fn has_keys_of_machine(table: &Table, problems: &mut Problems) -> bool {
+        let is_call = |name: &str| table.get(CALL).is_some_and(|call| matches!(&call.node.value, Value::Text(text) if text == name));
+        let objection = |key: &str| match key {
+            "file" | "port" | LOG | BARRIER | PLACE | DURING | FIRST_START => Some(format!("the calls of a state machine have no `{key}`")),
+            KIND if !is_call("message") => Some(format!("of a state machine's calls, only `message` has a `{KIND}`")),
+            FOLLOWS if is_call("timer") => Some(format!("`{FOLLOWS}` does not go with `timer`, which is an input itself")),
+            _ => None,
+        };
+
+        let mut fits = true;
+        for entry in &table.entries {
+            if let Some(problem) = objection(&entry.key) {
+                problems.add(entry.key_span, problem, "one too many").help("remove it");
+                fits = false;
+            }
+        }
+        fits
+    }
+
     /// Reports what a back end could never hit. `table` is what the breakpoint was read from.
     pub(super) fn check_fits(&self, table: &Table, is_of_machine: bool, problems: &mut Problems) {
         let mut refuse = |key: &str, problem: String, help: &str| {
@@ -551,12 +571,6 @@ impl Breakpoint {
                 format!("a state machine has no call `{call}`"),
                 "wait for `message`, `write`, `answer`, `timer` or `any`",
             );
-        }
-        for key in ["file", "port", PLACE, DURING, FIRST_START] {
-            refuse(key, format!("the calls of a state machine have no `{key}`"), "remove it");
-        }
-        if self.operation != Operation::Message {
-            refuse(KIND, format!("of a state machine's calls, only `message` has a `{KIND}`"), "remove it");
         }
         if let Some(input) = self.filter.follows.as_deref().filter(|input| !MACHINE_INPUTS.contains(input)) {
             let help = format!("write one of {}", crate::model::file::list(MACHINE_INPUTS.into_iter()));

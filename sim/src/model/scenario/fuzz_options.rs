@@ -37,7 +37,7 @@ const KEYS: &[Key] = &[
     key(
         "aim",
         Kind::BOOL,
-        "`false` disables the faults that are triggered by a program's system calls or rare log lines.",
+        "`false` disables the faults that are triggered by a program's system calls or rare log lines, or by the calls of a state machine.",
     ),
     key(
         "age",

@@ -84,8 +84,7 @@ impl Episode {
 
 /// Puts episodes between the steps of a drill. A step without a moment stays behind the one before it.
 pub(super) fn merge(steps: Vec<Step<Trigger>>, episodes: Vec<Episode>) -> Vec<Step<Trigger>> {
-    let episodes = episodes.into_iter().filter(|episode| !episode.steps.is_empty());
-    let mut timed: Vec<_> = episodes.map(|episode| (episode.begins(), episode.steps)).collect();
+    let mut timed: Vec<_> = episodes.into_iter().map(|episode| (episode.begins(), episode.steps)).collect();
 
     let mut moment = Duration::ZERO;
     for step in steps {

@@ -232,11 +232,11 @@ impl<'a> Rota<'a> {
         };
         let obstacle = match group.service {
             _ if obstacle_in_test.is_some() => obstacle_in_test,
-            Some(service) if verb.id().is_opt_in() && !service.fails_over && !is_optional => {
-                Some("add `failover = true` to the service")
-            }
             Some(service) if verb.id() == VerbId::ReadOnly && !service.has_read_only_mode() => {
                 Some("add `read_only_mode` to the service")
+            }
+            Some(service) if verb.id().is_opt_in() && !service.fails_over && !is_optional => {
+                Some("add `failover = true` to the service")
             }
             // These are not under test, so nobody misses the faults that they are spared.
             Some(service)

@@ -51,7 +51,9 @@ impl Strikes {
     fn add(&mut self, episode: Episode, position: Option<usize>) {
         let breakpoint = episode.steps.first().and_then(Breakpoint::of_step).cloned();
         self.points.extend(breakpoint.zip(position));
-        self.episodes.push(episode);
+        if !episode.steps.is_empty() {
+ self.episodes.push(episode);
+}
     }
 }
 

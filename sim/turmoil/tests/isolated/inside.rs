@@ -59,6 +59,32 @@ async fn blocking_journal() -> turmoil::Result {
     std::future::pending().await
 }
 
+#[tier::ci]
+#[test]
+fn ordered_appends_leave_no_zeros_after_a_power_loss() {
+    let appends = || async {
+        let found = fs::read("/journal").await.unwrap_or_default();
+        tracing::info!("has zeros: {}", found.contains(&0));
+
+        let mut journal = fs::OpenOptions::new().create(true).append(true).open("/journal").await?;
+        fs::sync_dir("/").await?;
+        for _ in 0..4 {
+            journal.write_all(&[1; 700]).await?;
+            journal.flush().await?;
+        }
+        std::future::pending().await
+    };
+    let has_zeros = |seed: u64, is_ordered: bool| {
+        let kill = "{ at = '100ms', kill = { target = 'server', power_loss = true }, for = '5ms' }";
+        let test = lone(appends, &format!("seed = {seed}\nstep = [{kill}]"));
+        lines(if is_ordered { test.ordered_appends() } else { test })[1] == "has zeros: true"
+    };
+
+    let seeds: Vec<u64> = (1..=24).filter(|seed| has_zeros(*seed, false)).collect();
+    assert!(!seeds.is_empty());
+    assert!(seeds.into_iter().all(|seed| !has_zeros(seed, true)));
+}
+
 /// The lengths with which the journal restarts, for several seeds.
 fn lengths_after<F: Future<Output = turmoil::Result> + 'static>(
     host: fn() -> F,
