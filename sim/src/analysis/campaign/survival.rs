@@ -556,7 +556,11 @@ impl Survival {
         }
         if self.pairs > 0 {
             let tried = self.tried_pairs.len();
-            let rest = if tried < self.pairs { " Likely pairs come most often, and further seeds try others." } else { "" };
+            let rest = if tried < self.pairs {
+                " Likely pairs come most often, and further seeds try others."
+            } else {
+                ""
+            };
             caveats.push(format!("Pairs of faults: {tried} of {} were tried.{rest}", self.pairs));
         }
         caveats.extend(self.age.iter().map(describe_age));

@@ -525,11 +525,19 @@ impl Breakpoint {
 
     /// Reports the keys that the call of a state machine cannot have. Returns whether there is none.
     pub(super) fn has_keys_of_machine(table: &Table, problems: &mut Problems) -> bool {
-        let is_call = |name: &str| table.get(CALL).is_some_and(|call| matches!(&call.node.value, Value::Text(text) if text == name));
+        let is_call = |name: &str| {
+            table.get(CALL).is_some_and(|call| matches!(&call.node.value, Value::Text(text) if text == name))
+        };
         let objection = |key: &str| match key {
-            "file" | "port" | LOG | BARRIER | PLACE | DURING | FIRST_START => Some(format!("the calls of a state machine have no `{key}`")),
-            KIND if !is_call("message") => Some(format!("of a state machine's calls, only `message` has a `{KIND}`")),
-            FOLLOWS if is_call("timer") => Some(format!("`{FOLLOWS}` does not go with `timer`, which is an input itself")),
+            "file" | "port" | LOG | BARRIER | PLACE | DURING | FIRST_START => {
+                Some(format!("the calls of a state machine have no `{key}`"))
+            }
+            KIND if !is_call("message") => {
+                Some(format!("of a state machine's calls, only `message` has a `{KIND}`"))
+            }
+            FOLLOWS if is_call("timer") => {
+                Some(format!("`{FOLLOWS}` does not go with `timer`, which is an input itself"))
+            }
             _ => None,
         };
 

@@ -48,8 +48,8 @@ impl Scope<'_> {
         }
         let is_of_machine = self.words.has_machine_calls() && table.get(super::breakpoint::CALL).is_some();
         if is_of_machine && !Breakpoint::has_keys_of_machine(table, problems) {
- return None;
-}
+            return None;
+        }
         if is_of_machine || self.words.capabilities.counts_lines && Breakpoint::is_in(table) {
             let breakpoint = Breakpoint::read(table, place, self, problems)?;
             breakpoint.check_fits(table, is_of_machine, problems);

@@ -52,8 +52,8 @@ impl Strikes {
         let breakpoint = episode.steps.first().and_then(Breakpoint::of_step).cloned();
         self.points.extend(breakpoint.zip(position));
         if !episode.steps.is_empty() {
- self.episodes.push(episode);
-}
+            self.episodes.push(episode);
+        }
     }
 }
 
