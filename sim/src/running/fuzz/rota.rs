@@ -213,6 +213,11 @@ impl<'a> Rota<'a> {
         }
 
         let backend = self.backend();
+        // No replica is the busiest in every seed.
+        if backend.merges_replicas() && situation.course == Course::LoseBusiest {
+            return None;
+        }
+
         let on_links = situation.on_links.filter(|_| !backend.sees_exchanges());
         let concern = self.concern(situation);
         let is_of_dependency = self.holds(Condition::Dependency, group);
@@ -421,8 +426,9 @@ impl<'a> Rota<'a> {
             .and_then(|intensity| u32::try_from(intensity).ok())
             .map_or(most, |intensity| intensity.min(most));
 
-        // A drill can strike a first start only once.
-        if situation.course == Course::FirstStart && self.backend().is_cheap() {
+        // A drill can strike a first start or lose its members only once.
+        let strikes_once = situation.course == Course::FirstStart || situation.course.loses_members();
+        if strikes_once && self.backend().is_cheap() {
             return Pace { strikes: 1, turns: situation.turns_max_if_cheap() };
         }
 
@@ -508,6 +514,9 @@ impl<'a> Rota<'a> {
             // The cell of a test without files says what it needs.
             Condition::WritesData if backend.test().is_some() => true,
             Condition::WritesData if !backend.sees_exchanges() => does(Operation::Write),
+            Condition::Replicated if backend.merges_replicas() => {
+                self.survey.is_some_and(|survey| survey.has_spare_nodes)
+            }
             Condition::HasOpaqueLinks => !backend.sees_exchanges() && self.like.hosts.len() > 1,
             Condition::Tested => !is_dependency,
             Condition::Dependency => is_dependency,

@@ -104,6 +104,12 @@ impl<'a> Rota<'a> {
         all
     }
 
+    /// How many nodes a cluster of state machines can lose, and still owe its clients answers.
+    pub(super) fn count_spare_nodes(self) -> usize {
+        let running = self.like.hosts.iter().filter(|host| host.from_start).count();
+        running.saturating_sub((self.words.quorum)(self.like.hosts.len()))
+    }
+
     /// Whether the file and the test allow a host to get a fault.
     pub(super) fn admits(self, verb: VerbId, host: HostIx) -> bool {
         let is_allowed_by_test = self.backend().test().is_none_or(|rules| {

@@ -475,7 +475,13 @@ impl<'a> Planner<'a> {
     }
 
     fn lose_members(&mut self, episode: &mut Episode, cell: &CellPlan, slot: Slot<'a>) {
-        let Some(service) = self.stack.and_then(|stack| stack.service_of(cell.hosts[0])) else { return };
+        let service = self.stack.and_then(|stack| stack.service_of(cell.hosts[0]));
+        let may_lose = service.map_or_else(|| self.rota.count_spare_nodes(), |service| service.may_lose);
+        // A campaign without a file also draws clusters that are too small.
+        if may_lose == 0 {
+            return;
+        }
+
         let answers = |host: &HostIx| -> u64 {
             let routines = self.activity.of_hosts(&[*host]);
             routines
@@ -487,13 +493,14 @@ impl<'a> Planner<'a> {
 
         let mut left = cell.hosts.clone();
         left.order_by_key(|host| Reverse(answers(host)));
-        let busiest = left.remove(0);
+        let busiest =
+            left.remove(if self.backend.merges_replicas() { self.draw.host(left.len()).0 } else { 0 });
 
         let mut lost = Vec::new();
         if cell.course() == Course::LoseBusiest || left.is_empty() {
             lost.push(busiest);
         }
-        while lost.len() < service.may_lose && !left.is_empty() {
+        while lost.len() < may_lose && !left.is_empty() {
             lost.push(left.remove(self.draw.host(left.len()).0));
         }
         lost.sort_unstable();

@@ -138,6 +138,8 @@ pub struct Survey {
     /// What [a longer run](super::ageing) has added, if there was one.
     pub(super) rare_points: Vec<RarePoint>,
     pub(crate) age: Option<Age>,
+    /// Whether the surveyed cluster of state machines has more nodes than its quorum.
+    pub(super) has_spare_nodes: bool,
     /// The remaining fields are those of [a turmoil test](super::survey_of_test).
     pub(super) test: Option<TestRules>,
     /// In the order in which they were sent.
@@ -239,6 +241,7 @@ impl Survey {
             has_history: !record.history.entries.is_empty(),
             booted_us,
             limit_us,
+            has_spare_nodes: rota.words.capabilities.machines && rota.count_spare_nodes() > 0,
             ..Self::default()
         }
     }
