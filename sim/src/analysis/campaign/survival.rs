@@ -1,7 +1,6 @@
 //! What programs, state machines or the hosts of a turmoil test have survived: a table of its services against the situations that random drills try.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use firedrill_world::micros;
 use serde::{Deserialize, Serialize};
@@ -12,8 +11,10 @@ use super::witness::ControlResult;
 use crate::model::ordering::OrderByKey;
 use crate::model::record::basis::FAULTS;
 use crate::model::scenario::{FuzzOptions, MEETS_WORK, MustJudge};
-use crate::model::text::say::{counted, time};
+use crate::model::text::say::counted;
 use crate::running::fuzz::{Age, CellPlan, Control, Rota};
+
+mod caveats;
 
 /// An identity that quotes a varying message would otherwise save a drill for each seed.
 const EXAMPLES_MAX: usize = 8;
@@ -529,74 +530,6 @@ impl Survival {
         }
     }
 
-    /// What limits the meaning of the whole table.
-    pub(crate) fn caveats(&self) -> Vec<String> {
-        const FAILURES_MIN: u64 = 5;
-
-        let mut caveats = Vec::new();
-        let mut all = self.mixed;
-        self.cells.iter().for_each(|cell| all.merge(cell.counts));
-        all.survived += all.partly_tried;
-
-        // A check that always fails has noticed nothing.
-        let noticed: Vec<_> =
-            self.controls.iter().filter(|result| result.noticed).map(ControlResult::describe).collect();
-        if !noticed.is_empty() && all.survived > 0 {
-            caveats.push(format!(
-                "Controls: {}. They do not show that duplicates would be noticed.",
-                noticed.join("; ")
-            ));
-        }
-        if self.cells.iter().any(|cell| cell.counts.standing() == Standing::PartlyTried) {
-            caveats.push(format!(
-                "Cells that are partly tried go on with their next points in each further round of {} seeds. \
-                 The page of --report and the JSON report name the points.",
-                self.round
-            ));
-        }
-        if self.pairs > 0 {
-            let tried = self.tried_pairs.len();
-            let rest = if tried < self.pairs {
-                " Likely pairs come most often, and further seeds try others."
-            } else {
-                ""
-            };
-            caveats.push(format!("Pairs of faults: {tried} of {} were tried.{rest}", self.pairs));
-        }
-        caveats.extend(self.age.iter().map(describe_age));
-        if !self.disposable.is_empty() {
-            caveats.push(format!(
-                "Lost data was not looked for in what is `disposable`: {}.",
-                self.disposable.join(", ")
-            ));
-        }
-        if let Some(limit_us) = self.shortened_to_us {
-            let limit = time(Duration::from_micros(limit_us));
-            caveats.push(format!("Long faults were shortened to fit the `time_limit` of {limit}; without one, they last over a minute."));
-        }
-        for service in &self.unused {
-            caveats.push(format!("No host sent steady requests to {service} in the survey, so its faults may have tested little."));
-        }
-
-        if self.cells.iter().any(|cell| {
-            matches!(cell.counts.standing(), Standing::Survived | Standing::PartlyTried)
-                && cell.counts.with_exit > 0
-        }) {
-            caveats.push(
-                "In cells with an asterisk, a service exited by itself, and had to be started again."
-                    .to_owned(),
-            );
-        }
-        let has_only_failures = |cell: &Cell| cell.doubts.iter().all(|doubt| *doubt == Doubt::OtherFailure);
-        let are_all_failures = self.mixed.inconclusive == 0 && self.cells.iter().all(has_only_failures);
-        if all.failed + all.inconclusive >= FAILURES_MIN && all.survived == 0 && are_all_failures {
-            caveats.push(
-                "Every drill failed. Use `run` to see whether the file also fails without faults.".to_owned(),
-            );
-        }
-        caveats
-    }
-
     /// How many cells have a result, of those that the file allows. `None` without a table.
     pub(crate) fn judged(&self) -> Option<(usize, usize)> {
         let allowed = || self.cells.iter().filter(|cell| cell.obstacle.is_none());
@@ -622,22 +555,5 @@ impl Survival {
                 Some(format!("no such drill was played; any {} consecutive seeds include one", self.round))
             }
         }
-    }
-}
-
-fn describe_age(age: &Age) -> String {
-    let ran = time(Duration::from_secs(age.ran_us / 1_000_000));
-    let found =
-        if age.points == 0 { "no rare file operation".to_owned() } else { counted(age.points, "rare point") };
-
-    match &age.failure {
-        Some(rule) => format!(
-            "Without any fault, the load broke `{rule}` after {ran}, so the system aged no further. Use `run` with a longer `time_limit` to see why."
-        ),
-        None if age.ran_us == 0 => {
-            "The system did not age, because its load is expensive. Set `age` in [fuzz] to crash it in compactions and the like.".to_owned()
-        }
-        None if age.is_limited_by_cost => format!("The system aged for {ran}, which used up its budget, and showed {found}. `age` in [fuzz] extends that."),
-        None => format!("The system aged for {ran}, and showed {found}. `age` in [fuzz] extends that."),
     }
 }

@@ -10,6 +10,12 @@ use super::scene::{Scene, within_limit};
 use crate::model::file::{Fields, Key, Kind, Problems, Span, Table, Value, Written, key};
 use crate::model::text::say;
 
+mod fit;
+mod setup;
+
+pub(super) use self::setup::check_first_starts;
+pub(crate) use self::setup::count_steps_in_setup;
+
 pub(super) const CALL: &str = "call";
 pub(crate) const LOG: &str = "log";
 pub(super) const BARRIER: &str = "barrier";
@@ -24,8 +30,6 @@ const GAP_MAX: &str = "gap_max";
 /// What a state machine does in answer to an input.
 const MACHINE_OUTPUTS: [Operation; 4] =
     [Operation::Any, Operation::Message, Operation::Write, Operation::Answer];
-/// The values of `follows` for a state machine: the inputs that it handles.
-const MACHINE_INPUTS: [&str; 6] = ["boot", "timer", "message", "request", "write", "stop"];
 
 /// `when = { … }` of a breakpoint.
 #[doc(hidden)]
@@ -523,69 +527,6 @@ impl Breakpoint {
         })
     }
 
-    /// Reports the keys that the call of a state machine cannot have. Returns whether there is none.
-    pub(super) fn has_keys_of_machine(table: &Table, problems: &mut Problems) -> bool {
-        let is_call = |name: &str| {
-            table.get(CALL).is_some_and(|call| matches!(&call.node.value, Value::Text(text) if text == name))
-        };
-        let objection = |key: &str| match key {
-            "file" | "port" | LOG | BARRIER | PLACE | DURING | FIRST_START => {
-                Some(format!("the calls of a state machine have no `{key}`"))
-            }
-            KIND if !is_call("message") => {
-                Some(format!("of a state machine's calls, only `message` has a `{KIND}`"))
-            }
-            FOLLOWS if is_call("timer") => {
-                Some(format!("`{FOLLOWS}` does not go with `timer`, which is an input itself"))
-            }
-            _ => None,
-        };
-
-        let mut fits = true;
-        for entry in &table.entries {
-            if let Some(problem) = objection(&entry.key) {
-                problems.add(entry.key_span, problem, "one too many").help("remove it");
-                fits = false;
-            }
-        }
-        fits
-    }
-
-    /// Reports what a back end could never hit. `table` is what the breakpoint was read from.
-    pub(super) fn check_fits(&self, table: &Table, is_of_machine: bool, problems: &mut Problems) {
-        let mut refuse = |key: &str, problem: String, help: &str| {
-            if let Some(entry) = table.get(key) {
-                problems.add(entry.key_span, problem, "this would never come").help(help);
-            }
-        };
-        let call = self.operation.name();
-
-        if !is_of_machine {
-            if matches!(self.operation, Operation::Message | Operation::Timer) {
-                refuse(
-                    CALL,
-                    format!("only a state machine has the call `{call}`"),
-                    "wait for `send`, `answer` or a `log` line",
-                );
-            } else if self.filter.follows.is_some() && MACHINE_OUTPUTS.contains(&self.operation) {
-                refuse(FOLLOWS, format!("`{FOLLOWS}` does not go with `{call}`"), "remove it");
-            }
-            return;
-        }
-
-        if self.operation != Operation::Timer && !MACHINE_OUTPUTS.contains(&self.operation) {
-            refuse(
-                CALL,
-                format!("a state machine has no call `{call}`"),
-                "wait for `message`, `write`, `answer`, `timer` or `any`",
-            );
-        }
-        if let Some(input) = self.filter.follows.as_deref().filter(|input| !MACHINE_INPUTS.contains(input)) {
-            let help = format!("write one of {}", crate::model::file::list(MACHINE_INPUTS.into_iter()));
-            refuse(FOLLOWS, format!("a state machine has no input `{input}`"), &help);
-        }
-    }
-
     pub(super) fn written<'n>(&self, name: impl Fn(HostIx) -> &'n str) -> Written {
         let Self { operation, object, filter, nth, from, on } = self;
         let request = filter.request.as_ref().map(|request| match request {
@@ -655,33 +596,4 @@ impl Breakpoint {
 /// As [`earliest`](super::earliest), where a breakpoint may count from a moment of its own.
 pub(crate) fn earliest_with_breakpoints(steps: &[Step<Trigger>]) -> Vec<Duration> {
     super::steps::earliest_from(steps, |step| Breakpoint::of_step(step)?.from)
-}
-
-/// How many steps at the beginning of a drill fire in its set-up: those with `first_start`, and those that count from them.
-pub(crate) fn count_steps_in_setup(steps: &[Step<Trigger>]) -> usize {
-    steps
-        .iter()
-        .take_while(|step| Breakpoint::is_in_first_start(step) || matches!(step.start, Start::AfterStep(..)))
-        .count()
-}
-
-/// Reports the steps with `first_start` that could never fire.
-pub(super) fn check_first_starts(steps: &[Step<Trigger>], has_setup: bool, problems: &mut Problems) {
-    let in_setup = if has_setup { count_steps_in_setup(steps) } else { 0 };
-
-    for step in steps[in_setup..].iter().filter(|step| Breakpoint::is_in_first_start(step)) {
-        if has_setup {
-            problems
-                .add(
-                    step.span,
-                    "a step with `first_start` fires before the drill begins",
-                    "after a step of the drill",
-                )
-                .help("move it to the top of the steps");
-        } else {
-            problems
-                .add(step.span, "`first_start` needs a set-up phase", "this file has none")
-                .help("remove the key: the first start is a part of this drill");
-        }
-    }
 }

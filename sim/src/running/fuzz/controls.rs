@@ -12,8 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::draw::at;
 use super::draw::millis;
-use super::rota::{CellPlan, Rota};
-use super::services::Group;
+use super::rota::{CellPlan, Group, Rota};
 use super::settings::clients;
 use super::stack::{bring_back, offered};
 use super::survey::{OBSERVED_MAX, Phase};

@@ -51,9 +51,11 @@ mod spare;
 mod stack;
 mod strikes;
 mod survey;
+mod survey_of_run;
 mod survey_of_test;
 #[cfg(test)]
 mod tests;
+mod time_limit;
 
 pub(crate) use self::backend::TestRules;
 pub(crate) use self::confine::confine;

@@ -10,13 +10,13 @@ use std::time::Duration;
 use firedrill_world::HostIx;
 
 use super::activity::{Activity, Routine};
+use super::backend::Backend;
 use super::gaps::Gap;
-use super::rota::Rota;
 use super::situations::Concern;
 use super::survey::Survey;
 use crate::model::ordering::OrderByKey;
 use crate::model::scenario::stack::Stack;
-use crate::model::scenario::{Operation, RequestKind};
+use crate::model::scenario::{DrillSpec, Operation, RequestKind};
 use crate::model::text::say;
 
 /// A place that was seen less often may be a chance match of random bytes.
@@ -48,9 +48,9 @@ impl<'a> WorkPoint<'a> {
     }
 
     /// In the words of a step that waits for it.
-    pub(super) fn describe(self, rota: Rota<'_>) -> String {
-        let on = if rota.backend().merges_replicas() { Vec::new() } else { vec![self.routine.host] };
-        let call = self.routine.breakpoint(1, None, &on).say(|host| rota.like.name_of(host));
+    pub(super) fn describe(self, like: &DrillSpec, backend: Backend<'_>) -> String {
+        let on = if backend.merges_replicas() { Vec::new() } else { vec![self.routine.host] };
+        let call = self.routine.breakpoint(1, None, &on).say(|host| like.name_of(host));
 
         match self.gap {
             Some(gap) if self.is_early => {

@@ -6,8 +6,8 @@ use std::time::Duration;
 use firedrill_world::HostIx;
 
 use super::draw::{GONE_AFTER, at};
-use super::drill::end_in_time;
 use super::spare::may_lack_quorum;
+use super::time_limit::end_in_time;
 use crate::model::scenario::{
     Action, Dialect, DrillSpec, Start, Step, StepIx, Target, Trigger, VerbId, without_steps,
 };

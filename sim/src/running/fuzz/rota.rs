@@ -8,7 +8,6 @@ use super::backend::Backend;
 use super::points::Work;
 use super::procedures::Company;
 use super::schedule::{Pace, Rest, Schedule};
-use super::services::Group;
 use super::settings::HostSettings;
 use super::situations::{
     Concern, Condition, Course, Length, LinkFault, POWER_LOSS, PROCEDURE, Replicas, SITUATIONS, Situation,
@@ -103,6 +102,13 @@ impl CellPlan {
     }
 }
 
+/// Hosts that run the same program.
+pub(super) struct Group<'a> {
+    pub(super) name: &'a str,
+    pub(super) hosts: Vec<HostIx>,
+    pub(super) service: Option<&'a Service>,
+}
+
 /// What decides the cells of a campaign.
 #[derive(Clone, Copy)]
 pub(crate) struct Rota<'a> {
@@ -163,7 +169,10 @@ impl<'a> Rota<'a> {
             .survey
             .filter(|_| cells.iter().any(CellPlan::fits_rare_call))
             .map_or(0, |survey| survey.rare_points.len());
-        let schedule = Schedule::new(&turns, Rest::new(self.backend(), &cells, rare_points));
+        let has_dependency = cells.iter().any(|cell| cell.is_of_dependency);
+        let is_replicated = cells.iter().any(|cell| cell.hosts.len() > 1);
+        let rest = Rest::new(self.backend(), cells.len(), has_dependency, is_replicated, rare_points);
+        let schedule = Schedule::new(&turns, rest);
         (cells, schedule)
     }
 
@@ -401,7 +410,7 @@ impl<'a> Rota<'a> {
         } else {
             let stack = self.like.stack.as_ref();
             let work = Work { survey, stack, hosts: &cell.hosts, is_dependency: cell.is_of_dependency };
-            work.points(concern).into_iter().map(|point| point.describe(self)).collect()
+            work.points(concern).into_iter().map(|point| point.describe(self.like, self.backend())).collect()
         };
         assert_eq!(names.len(), cell.points);
 

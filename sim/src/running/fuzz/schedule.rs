@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use super::ageing::FATES;
 use super::backend::Backend;
-use super::rota::CellPlan;
 use super::situations::{Course, Situation};
 use crate::model::scenario::VerbId;
 
@@ -62,11 +61,13 @@ pub(super) struct Rest {
 }
 
 impl Rest {
-    pub(super) fn new(backend: Backend<'_>, plans: &[CellPlan], rare_points: usize) -> Self {
-        let cells = plans.len();
-        let has_dependency = plans.iter().any(|plan| plan.is_of_dependency);
-        let is_replicated = plans.iter().any(|plan| plan.hosts.len() > 1);
-
+    pub(super) fn new(
+        backend: Backend<'_>,
+        cells: usize,
+        has_dependency: bool,
+        is_replicated: bool,
+        rare_points: usize,
+    ) -> Self {
         let (count, pairs_in_three) = match backend {
             Backend::Programs => return Self::of_programs(cells, has_dependency, rare_points),
             // Replicas exist to hide a single fault, so their bugs need several.

@@ -3,21 +3,14 @@
 use firedrill_world::HostIx;
 
 use super::backend::Backend;
-use super::rota::Rota;
+use super::rota::{Group, Rota};
 use super::settings::clients;
 use crate::model::file::Value;
-use crate::model::scenario::stack::{Section, Service};
+use crate::model::scenario::stack::Section;
 use crate::model::scenario::{SYMBOLS, VerbId};
 
 /// The name of the hosts that no file groups into services.
 const NODES: &str = "nodes";
-
-/// Hosts that run the same program.
-pub(super) struct Group<'a> {
-    pub(super) name: &'a str,
-    pub(super) hosts: Vec<HostIx>,
-    pub(super) service: Option<&'a Service>,
-}
 
 /// A word for hosts that is settled when its step fires, such as `leader`.
 pub(super) struct Role<'a> {
