@@ -23,7 +23,7 @@ const SHOPPING: Duration = Duration::from_secs(15);
 
 #[test]
 fn each_order_is_charged_once_and_the_job_runs_on_one_node() {
-    marketplace(Retries::WithSameKey, false).fuzz(0..8);
+    marketplace(Retries::WithSameKey, false).fuzz(0..14);
 }
 
 #[test]
@@ -39,7 +39,7 @@ fn the_job_moves_when_its_node_loses_power() {
 fn a_customer_who_retries_with_a_new_key_is_charged_twice() {
     marketplace(Retries::WithNewKey, false)
         .scenario(&format!("[fuzz]\nfinds = 'assertion'\n{NET}"))
-        .fuzz(0..8);
+        .fuzz(0..14);
 }
 
 const NET: &str = "[net]\nlatency = '5ms..50ms'";
