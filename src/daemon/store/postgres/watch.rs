@@ -17,11 +17,13 @@ use super::connect::{DATABASE, PATIENCE, last_text};
 
 /// Most work ends sooner, and so needs no second connection.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// Work that has closed its session on purpose needs a moment to return, or to open the next.
+const GRACE: Duration = Duration::from_secs(2);
 /// Not the name of a node, or `--seal` and `--repair` would refuse to run beside it.
 const APPLICATION_NAME: &str = "firedrilld watch";
 
 /// The server process of a session.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Backend {
     pub(super) process: i32,
     /// The answer to [`DATABASE`], which changes when the server restarts.
@@ -61,12 +63,18 @@ impl Watch {
         loop {
             sleep(CHECK_INTERVAL).await;
 
-            let backend = self.backend.lock().unwrap_or_else(PoisonError::into_inner).clone();
-            let Some(backend) = backend else { continue };
-            if let Ok(Ok(false)) = timeout(PATIENCE, self.is_alive(&backend)).await {
+            let Some(backend) = self.followed() else { continue };
+            let Ok(Ok(false)) = timeout(PATIENCE, self.is_alive(&backend)).await else { continue };
+
+            sleep(GRACE).await;
+            if self.followed() == Some(backend) {
                 return;
             }
         }
+    }
+
+    fn followed(&self) -> Option<Backend> {
+        self.backend.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
     async fn is_alive(&self, backend: &Backend) -> Result<bool, sqlx::Error> {
