@@ -178,6 +178,17 @@ impl Activity {
     }
 }
 
+fn likeness_of_reply<'a>(call: &'a Call, peer: usize, kind: &'a RequestKind) -> Likeness<'a> {
+    Likeness {
+        host: call.host,
+        operation: call.operation,
+        object: &call.object,
+        peer: Some(peer),
+        request: Some(kind),
+        follows: None,
+    }
+}
+
 /// The kinds of reply that a visit gets in several places, such as that to `COMMIT`, once for each such place in a write.
 ///
 /// A kind that reads get too changes nothing, unless it ends the work of the write.
@@ -194,14 +205,7 @@ pub(super) fn replies_in_writes(calls: &[Call], learned: Option<&Learned>) -> Ve
         else {
             continue;
         };
-        let likeness = Likeness {
-            host: call.host,
-            operation: call.operation,
-            object: &call.object,
-            peer: Some(*peer),
-            request: Some(kind),
-            follows: None,
-        };
+        let likeness = likeness_of_reply(call, *peer, kind);
 
         let count = counts.entry((request.number, likeness)).or_insert(0);
         *count += 1;
@@ -241,14 +245,7 @@ pub(super) fn replies_in_context(calls: &[Call], in_service_us: &RangeInclusive<
             continue;
         }
 
-        let likeness = Likeness {
-            host: call.host,
-            operation: call.operation,
-            object: &call.object,
-            peer: Some(*peer),
-            request: Some(kind),
-            follows: None,
-        };
+        let likeness = likeness_of_reply(call, *peer, kind);
         moments.entry(likeness).or_default().entry(follows).or_default().push(call.at_us);
     }
 

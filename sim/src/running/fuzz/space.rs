@@ -394,12 +394,23 @@ impl<'a> Planner<'a> {
         }
 
         let mut victim = place.victim;
-        let actions = if verb.keys.first().is_some_and(|key| key.name == "from") {
+        let actions = if let Some(cut) = self.perhaps_partial(verb) {
+            self.on_links(Action::new(cut), &mut victim, Extent::Servers)
+        } else if verb.keys.first().is_some_and(|key| key.name == "from") {
             self.on_any_links(action, &mut victim)
         } else {
             vec![self.aimed_at(action, victim.clone())]
         };
         Strike { start: place.start, actions, victim, lasts }
+    }
+
+    /// Where clients are hosts too, half of the partitions are made of cuts, which leave both sides within their reach.
+    fn perhaps_partial(&mut self, verb: &Verb) -> Option<&'static Verb> {
+        let is_partition = matches!(verb.id(), VerbId::Isolate | VerbId::Partition);
+        if !is_partition || self.backend.test().is_none() || self.rota.victims(VerbId::Cut).len() < 3 {
+            return None;
+        }
+        if self.draw.one_in(2).is_some() { self.draw.words.find(VerbId::Cut) } else { None }
     }
 
     /// The links of a victim to all hosts, to its replicas or to one peer, in one direction or in both.
@@ -414,13 +425,19 @@ impl<'a> Planner<'a> {
         }
 
         let clients = self.rota.clients();
-        let victims = self.rota.victims(verb);
         let extents = [
             (Extent::OnePeer, 4),
             (Extent::Servers, if clients.is_empty() { 1 } else { 6 }),
             (Extent::All, 1),
         ];
         let extent = self.draw.weighted(&extents).expect("there are extents");
+        self.on_links(action, victim, extent)
+    }
+
+    fn on_links(&mut self, action: Action, victim: &mut Target, extent: Extent) -> Vec<Action> {
+        let verb = action.verb.id();
+        let clients = self.rota.clients();
+        let victims = self.rota.victims(verb);
         if extent == Extent::All || victims.is_empty() {
             return vec![self.aimed_at(action, victim.clone())];
         }
@@ -476,14 +493,37 @@ impl<'a> Planner<'a> {
     }
 
     /// Adds the steps of a strike, other than its restart, and returns the position of the first.
-    pub(super) fn begin_strike(&self, episode: &mut Episode, strike: &Strike) -> StepIx {
+    pub(super) fn begin_strike(&mut self, episode: &mut Episode, strike: &Strike) -> StepIx {
         let (first, others) = strike.actions.split_first().expect("a strike has an action");
 
         let fault = episode.add(strike.start.clone(), first.clone(), strike.lasts);
         for action in others {
             episode.add(Start::AfterStep(fault, Duration::ZERO), action.clone(), strike.lasts);
         }
+        if let Some(step) = self.perhaps_clock_step(strike) {
+            episode.add(Start::AfterStep(fault, Duration::ZERO), step, Duration::ZERO);
+        }
         fault
+    }
+
+    /// A wrong clock does harm mostly while its host cannot hear its peers. A test has too few drills to wait for that pair.
+    fn perhaps_clock_step(&mut self, strike: &Strike) -> Option<Action> {
+        let properties = strike.actions[0].verb.id().properties();
+        let separates = properties.victim == Victim::Links && !properties.only_slows;
+        if self.backend.test().is_none() || !separates || !self.may_add_faults() {
+            return None;
+        }
+
+        let verb = self.draw.words.find(VerbId::ClockStep)?;
+        let victims = self.rota.victims(verb.id());
+        let is_allowed = match strike.victim.symbol() {
+            Some(role) => self.rota.roles(verb.id()).iter().any(|allowed| allowed.name == role),
+            None => strike.victim.hosts().iter().all(|host| victims.contains(host)),
+        };
+        if !is_allowed || self.draw.one_in(4).is_some() {
+            return None;
+        }
+        Some(self.draw.action(verb, self.rota.like.hosts.len()).with("target", strike.victim.clone()))
     }
 
     /// Adds the restart that a strike may need. `fault` is the position of its first step.
