@@ -182,7 +182,14 @@ fn init_says_what_would_keep_the_workflow_from_running() {
     let to_add = Vec::from_iter(advice.lines().filter_map(|line| line.strip_prefix("  cargo add ")));
     assert_eq!(
         to_add,
-        ["firedrill-core --git URL", "--dev firedrill-host --git URL", "--dev firedrill --git URL"]
+        [
+            "firedrill-core --git URL",
+            "--dev firedrill-host --git URL",
+            "firedrill-machine --git URL",
+            "firedrill-driver --git URL",
+            "--dev firedrill --git URL",
+            "--dev firedrill-sim-driver --git URL"
+        ]
     );
     assert!(advice.contains("`working-directory: crates/mine`"), "{advice}");
 
@@ -241,13 +248,13 @@ fn the_workflow_of_a_state_machine_is_red_until_the_fix() {
     let advice = repository.sh(&format!("firedrill init --system --from '{ROOT}'"));
     assert!(advice.contains("cargo add --dev firedrill --git URL"), "{advice}");
 
-    let recovers = "registers: boot.recovered.iter()";
-    let forgets = "registers: boot.recovered[..0].iter()";
+    let recovers = "registers: startup.recovered.iter()";
+    let forgets = "registers: startup.recovered[..0].iter()";
     repository.write("scenarios/power-loss.toml", "time_limit = '2s'\nnodes.count = 3\n");
-    repository.replace("tests/drills.rs", recovers, forgets);
+    repository.replace("src/registers.rs", recovers, forgets);
     repository.finds_and_keeps("cargo drill");
 
-    repository.replace("tests/drills.rs", forgets, recovers);
+    repository.replace("src/registers.rs", forgets, recovers);
     repository.job("schedule", &[]);
 }
 

@@ -45,12 +45,11 @@ EXCLUSIONS = [
     Exclusion("runtime/node/verify/status.rs", "formatting: Prometheus exposition of the store", only=r"fn render\("),
     Exclusion("runtime/node/handle.rs", "formatting: joins the Prometheus exposition", only=r"fn metrics\("),
     Exclusion("core/metrics.rs", "formatting: names and help texts for Prometheus", only=r"fn series\("),
-    Exclusion("runtime/net.rs", "real sockets", only=r"for (TokioNet|TcpListener)$|fn limit_unacknowledged\("),
     Exclusion("runtime/cluster.rs", "real sockets: starts a node on them", only=r"fn (start\w*|random_seed)\("),
     Exclusion("runtime/refusal.rs", "real sockets and files: the wording of their errors"),
     Exclusion("runtime/files.rs", "real files: reads tokens and secrets"),
     Exclusion("runtime/secrets.rs", "real files: reads `secrets_file`"),
-    Exclusion("runtime/clock.rs", "real clocks", only=r"(SystemClock|impl Uptime|mod suspension)$|fn wall_time\("),
+    Exclusion("runtime/clock.rs", "real clocks", only=r"SystemClock$|fn wall_time\("),
 ]
 
 

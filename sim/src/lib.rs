@@ -8,7 +8,7 @@
 //!
 //! # Where to look
 //!
-//! Most projects need only the first three rows. The other modules serve tools that are built on firedrill.
+//! Most projects need only [`prelude`], which has the first three rows. The other modules serve tools that are built on firedrill.
 //!
 //! | to | use |
 //! |---|---|
@@ -98,7 +98,7 @@ mod output;
 mod running;
 
 pub use self::analysis::{shrink, why};
-pub use self::frontend::command;
+pub use self::frontend::{command, prelude};
 pub use self::model::{clients, exit, file, outcome, scenario, schema, seeds};
 pub use self::output::page;
 pub use self::running::{drill, fuzz, system};
@@ -119,11 +119,11 @@ pub use self::output::{results, terminal};
 pub use self::running::{cost, inspect, orchestrator, stall, stop};
 
 pub use firedrill_world::{
-    Duration, Effects, HostIx, Input, Instant, Machine, Now, RequestId, Rng, Seed, Source, Timers, WallTime,
-    WriteId, Written,
+    Duration, Effect, Effects, HostIx, Input, Instant, Machine, Now, RequestId, Rng, Seed, Source, Startup,
+    Timers, WallTime, WriteId, Written,
 };
 
 pub use self::frontend::harness::drills;
 pub use self::model::clients::{Answer, Clients, Op, Reply, Workload};
 pub use self::model::scenario::{Belief, Severe, Sort};
-pub use self::running::system::{About, Apart, Boot, Cluster, Invariants, Note, Role, System, Words};
+pub use self::running::system::{About, Apart, Boot, Cluster, Engine, Invariants, Note, Role, System, Words};

@@ -7,10 +7,10 @@ use std::net::SocketAddr;
 
 use firedrill_core::config::ClusterConfig;
 use firedrill_core::limits::LOOKUP_PAUSE;
+use firedrill_io::Net;
 use tracing::{info, warn};
 
 use crate::driver::StartError;
-use crate::net::Net;
 use crate::task::timeout;
 
 /// Replaces a host name in `advertise_addr` by its address. A node does this when it starts; call it before if you need

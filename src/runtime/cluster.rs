@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use firedrill_core::config::Config;
 use firedrill_core::rng::Seed;
+use firedrill_io::{Net, TokioNet};
 use tokio::task::AbortHandle;
 
 use crate::clock::SystemClock;
 use crate::driver::{Bound, Driver, Observer, StartError};
 use crate::handle::{ClusterHandle, Departure};
-use crate::net::{Net, TokioNet};
 use crate::store::{Ledger, Store};
 use crate::task::spawn;
 

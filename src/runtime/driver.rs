@@ -26,6 +26,7 @@ use firedrill_core::netting::store::{Answer, Request, Unavailable};
 use firedrill_core::node::Recovered;
 use firedrill_core::rng::Seed;
 use firedrill_core::time::Now;
+use firedrill_io::{Listener as _, Net};
 use tokio::task::JoinSet;
 use tracing::warn;
 
@@ -34,7 +35,6 @@ use crate::clock::Clock;
 use crate::files::LinesError;
 use crate::handle::{ClusterHandle, Departure};
 use crate::names::Names;
-use crate::net::{Listener as _, Net};
 use crate::pipes::{Pipes, Reports};
 use crate::refusal;
 use crate::secrets::{self, load_secrets};

@@ -37,7 +37,6 @@ pub mod files;
 mod handle;
 mod journal;
 mod names;
-mod net;
 pub mod node;
 mod pipes;
 pub mod refusal;
@@ -50,16 +49,21 @@ mod unused;
 mod watched;
 
 pub use advertise::resolve_advertised;
-pub use clock::{Clock, SystemClock, Uptime};
+pub use clock::{Clock, SystemClock};
 pub use cluster::Cluster;
 pub use driver::{Bound, Driver, Observer, StartError};
 pub use files::LinesError;
+#[doc(inline)]
+pub use firedrill_io::{Listener, Net, TokioNet, Uptime};
 pub use handle::{ClusterHandle, CommandError, Counter, Departure, MemberEvent, MemberEvents};
-pub use net::{Listener, Net, TokioNet};
 pub use node::{Node, NodeHandle};
 pub use secrets::load_secrets;
 pub use store::{Ledger, MemoryLedger, MemoryStore, Store, StoreError, StoreFuture};
 pub use unused::{UnusedKey, unused_keys};
+
+// A connection that the kernel has not given up would swallow writes for longer than the core expects.
+const _: () =
+    assert!(firedrill_io::UNACKNOWLEDGED_MAX.as_nanos() == firedrill_core::limits::WRITE_TIMEOUT.as_nanos());
 
 /// The code on the page about embedding has to compile.
 #[cfg(doctest)]

@@ -9,9 +9,9 @@ use std::net::SocketAddr;
 use std::pin::Pin;
 
 use firedrill_core::limits::LOOKUP_PAUSE;
+use firedrill_io::Net;
 use tracing::{info, warn};
 
-use crate::net::Net;
 use crate::task::{sleep, timeout};
 
 /// The names of one node's seeds.

@@ -14,12 +14,11 @@ use std::net::SocketAddr;
 use bytes::{Bytes, BytesMut};
 use firedrill_core::io::{EndpointInput, InboundId, LinkId};
 use firedrill_core::link::DialError;
+use firedrill_io::{Listener, Net};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinHandle;
 use tracing::{debug, error, warn};
-
-use crate::net::{Listener, Net};
 
 /// Reports that wait for the driver; a task with more to report waits, and stops reading meanwhile.
 const REPORTS_WAITING: usize = 64;
@@ -298,7 +297,7 @@ mod tests {
     use tokio::time::timeout;
 
     use super::*;
-    use crate::net::TokioNet;
+    use crate::TokioNet;
 
     /// More than all buffers between two sockets and in the report channel.
     const FLOOD_BYTES: usize = 256 << 20;

@@ -88,6 +88,29 @@ fn init_does_not_claim_that_a_workflow_which_it_kept_runs_the_new_drills() {
     assert!(run(&["init", "--program", "./server"]).contains("The workflow plays"));
 }
 
+#[test]
+fn init_adds_its_machine_to_an_existing_library_once() {
+    let folder = folder("init-library");
+    let manifest = "[package]\nname = \"my-core\"\n\n[dependencies]\ntokio = \"1\"\n";
+    fs::write(folder.join("Cargo.toml"), manifest).unwrap();
+    fs::create_dir(folder.join("src")).unwrap();
+    fs::write(folder.join("src/lib.rs"), "pub fn mine() {}\n\n#[cfg(test)]\nmod tests {\n}\n").unwrap();
+
+    for _ in 0..2 {
+        let run = output(firedrill(&["init", "--system"]).current_dir(&folder));
+        ended(&run, 0);
+        assert!(String::from_utf8_lossy(&run.stdout).contains("cargo add tokio --features io-util,"));
+
+        let read = |path: &str| fs::read_to_string(folder.join(path)).unwrap();
+        assert_eq!(
+            read("src/lib.rs"),
+            "pub fn mine() {}\n\npub mod registers;\n\n#[cfg(test)]\nmod tests {\n}\n"
+        );
+        assert!(read("tests/drills.rs").contains("use my_core::registers::"));
+        read("Cargo.toml").parse::<toml::Table>().unwrap();
+    }
+}
+
 /// That the files run is shown in `sim`, whose test target `starter` they are.
 #[test]
 fn init_makes_a_package_ready_for_drills_of_its_own_system() {
@@ -110,7 +133,13 @@ fn init_makes_a_package_ready_for_drills_of_its_own_system() {
     ended(&run(), 0);
     let starter = root().join("sim/examples/starter");
     let ours = |path: &str| fs::read_to_string(starter.join(path)).expect("the starter is there");
-    assert_eq!(read("tests/drills.rs"), ours("drills.rs").replace("examples/starter/", ""));
+    let imported = |path: &str| {
+        ours(path).replace("pub mod registers;\n\n", "").replace("use registers", "use mine::registers")
+    };
+    assert_eq!(read("tests/drills.rs"), imported("drills.rs").replace("examples/starter/", ""));
+    assert_eq!(read("src/bin/node.rs"), imported("node.rs"));
+    assert_eq!(read("src/registers.rs"), ours("registers.rs"));
+    assert_eq!(read("src/lib.rs"), "pub mod registers;\n");
     assert_eq!(
         read("scenarios/power-loss.toml"),
         format!("backend = \"system\"\n{}", ours("scenarios/power-loss.toml"))
@@ -120,7 +149,7 @@ fn init_makes_a_package_ready_for_drills_of_its_own_system() {
     assert_eq!(parsed["test"][0]["name"].as_str(), Some("drills"));
     assert_eq!(parsed["test"][0]["harness"].as_bool(), Some(false));
     let dependencies = parsed["dev-dependencies"].as_table().expect("there are some");
-    assert_eq!(dependencies.keys().collect::<Vec<_>>(), ["firedrill", "insta"]);
+    assert_eq!(dependencies.keys().collect::<Vec<_>>(), ["firedrill", "firedrill-sim-driver", "insta"]);
     assert!(read(".cargo/config.toml").contains("drill = \"test "));
 
     ended(&run(), 0);

@@ -52,11 +52,16 @@ def store():
 
 def app():
     has_failed = False
+    backs_off_until = 0
 
     def answer(method, path):
-        nonlocal has_failed
+        nonlocal has_failed, backs_off_until
         if path == "/health":
             return 200
+        if has_failed and "backs-off" in DEFECTS:
+            backs_off_until = backs_off_until or time.monotonic() + 12
+            if time.monotonic() < backs_off_until:
+                return 503
         if has_failed and "hangs" in DEFECTS:
             time.sleep(10_000)
         if has_failed and ("gives-up" in DEFECTS or "rejects" in DEFECTS):

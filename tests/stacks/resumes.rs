@@ -44,6 +44,19 @@ fn a_service_that_only_hangs_or_fails_one_kind_of_request_is_blamed() {
 
 #[tier::ci]
 #[test]
+fn an_outage_that_ends_by_itself_fails_only_beyond_resume_within() {
+    let with_limit =
+        |limit| shop("store", "app backs-off", "load", &format!("{SOON}{limit}\n{RESUMES}{CRASH}"));
+    with_limit("").run(0);
+    with_limit("resume_within = '20s'").run(0);
+
+    let late = with_limit("resume_within = '5s'").run(3);
+    assert_has(&late["violation"]["fact"], "app answers `POST /orders/*` only with server errors");
+    assert_has(&late["violation"]["contradiction"], "`resume_within`");
+}
+
+#[tier::ci]
+#[test]
 fn the_deepest_service_that_fails_is_named() {
     let run = after_a_crash("store breaks", "app", "load", 3);
     assert_has(

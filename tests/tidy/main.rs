@@ -217,13 +217,39 @@ fn the_core_pulls_in_no_runtime() {
 #[test]
 fn the_simulator_knows_nobody() {
     let found = dependencies("firedrill-world");
-    let ours = |name: &&String| name.starts_with("firedrill") && *name != "firedrill-world";
+    let ours = |name: &&String| {
+        name.starts_with("firedrill") && !["firedrill-world", "firedrill-machine"].contains(&name.as_str())
+    };
     let runtimes = ["tokio", "turmoil", "mio", "getrandom", "rand"];
     let found: Vec<_> =
         found.iter().filter(|name| ours(name) || runtimes.contains(&name.as_str())).cloned().collect();
     report(
         &found,
         "People drill state machines of their own on it: it needs no runtime, no flag and nothing of our cluster.",
+    );
+}
+
+#[test]
+fn a_machine_in_production_pulls_in_nothing_of_the_testbed() {
+    let mut found = dependencies("firedrill-driver");
+    found
+        .retain(|name| name.starts_with("firedrill") || ["turmoil", "clap", "toml"].contains(&name.as_str()));
+    assert_eq!(Vec::from_iter(found), ["firedrill-driver", "firedrill-io", "firedrill-machine"]);
+    assert!(!dependencies("firedrill-machine").contains("tokio"));
+}
+
+#[test]
+fn the_driver_sets_its_timers_through_its_clock() {
+    let mut offences = Vec::new();
+    for file in files(&["rs"]).iter().filter(|file| file.path.starts_with("src/driver/")) {
+        if file.path != "src/driver/clock.rs" && !file.path.contains("/tests/") {
+            let direct = file.code().filter(|(_, line)| line.contains("tokio::time"));
+            offences.extend(direct.map(|(number, line)| format!("{}:{number}: {}", file.path, line.trim())));
+        }
+    }
+    report(
+        &offences,
+        "Use src/driver/clock.rs: the turmoil engine leaps over a timer that it does not know.",
     );
 }
 
@@ -275,9 +301,16 @@ fn unsafe_code_has_one_folder_to_itself() {
 fn packages_depend_only_downwards() {
     let allowed: &[(&str, &[&str])] = &[
         ("src/core", &[]),
-        ("src/runtime", &["firedrill-core"]),
+        ("src/io", &[]),
+        ("src/machine", &[]),
+        ("src/driver", &["firedrill-io", "firedrill-machine"]),
+        ("src/runtime", &["firedrill-core", "firedrill-io"]),
         ("src/daemon", &["firedrill-core", "firedrill-runtime"]),
-        ("sim/world", &[]),
+        ("sim/world", &["firedrill-machine"]),
+        (
+            "sim/driver",
+            &["firedrill", "firedrill-driver", "firedrill-io", "firedrill-machine", "firedrill-world"],
+        ),
         ("sim", &["firedrill-world"]),
         ("sim/image", &[]),
         ("sim/host", &["firedrill", "firedrill-image", "firedrill-world"]),
@@ -311,7 +344,7 @@ fn packages_depend_only_downwards() {
     }
     report(
         &offences,
-        "Arrows between packages: command → drills → sim → sim/world, command → sim, sim/host → sim and sim/image, drills → sim/turmoil → sim, drills → runtime → core, daemon → runtime, drills → sim/node → runtime and sim/turmoil, no others.",
+        "The arrows between packages are drawn at the top of docs/architecture.md. There are no others.",
     );
 }
 

@@ -23,7 +23,7 @@ const TESTBED: Package = Package {
         ("analysis", "artifact shrink steer why explain backend replay campaign"),
         ("output", "terminal results promises survival page story"),
         ("adapters", "interface systems"),
-        ("frontend", "starter command library variables harness in_test compat"),
+        ("frontend", "starter command library variables harness in_test compat prelude"),
     ],
 };
 

@@ -2,7 +2,7 @@
 
 mod node;
 
-use firedrill::{About, Belief, Boot, HostIx, Invariants, Sort, System, Words};
+use firedrill::prelude::*;
 use node::{Event, Node};
 use serde::Deserialize;
 
@@ -22,7 +22,11 @@ impl System for Swim {
     type Config = Config;
 
     fn boot(&self, boot: Boot<'_, Self>) -> Node {
-        Node::boot(&boot, boot.config.joins_once)
+        Node::new(&boot.startup(), boot.config.joins_once)
+    }
+
+    fn turmoil() -> Option<Engine<Node>> {
+        Some(firedrill_sim_driver::engine(firedrill_sim_driver::Postcard))
     }
 
     /// Whoever is left has to know it.
@@ -63,5 +67,5 @@ impl System for Swim {
 }
 
 fn main() {
-    firedrill::drills(Swim, "examples/foca/scenarios")
+    drills(Swim, "examples/foca/scenarios")
 }

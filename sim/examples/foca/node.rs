@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use firedrill::{Boot, Effects, HostIx, Input, Instant, Machine, Now, System, Timers};
+use firedrill_machine::{Effects, HostIx, Input, Instant, Machine, Now, Startup, Timers};
 use foca::{Config, Foca, Identity, NoCustomBroadcast, Notification, PostcardCodec, Runtime, Timer};
 use rand_chacha::ChaCha8Rng;
 use rand_chacha::rand_core::SeedableRng as _;
@@ -52,7 +52,7 @@ pub(crate) struct Node {
 }
 
 impl Node {
-    pub(crate) fn boot<S: System>(boot: &Boot<'_, S>, joins_once: bool) -> Self {
+    pub(crate) fn new(boot: &Startup<'_, ()>, joins_once: bool) -> Self {
         // Lives are far apart, since foca renews an id by itself.
         let id = Id { host: boot.host, life: boot.boot * 1_000 };
         let size = NonZeroU32::new(u32::try_from(boot.hosts.len()).expect("a cluster is small"))

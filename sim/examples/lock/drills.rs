@@ -2,7 +2,7 @@
 
 mod service;
 
-use firedrill::{Boot, Invariants, System};
+use firedrill::prelude::*;
 use serde::Deserialize;
 use service::Process;
 
@@ -22,7 +22,11 @@ impl System for LockService {
     type Config = Config;
 
     fn boot(&self, boot: Boot<'_, Self>) -> Process {
-        Process::boot(&boot, boot.config.from_answer)
+        Process::new(&boot.startup(), boot.config.from_answer)
+    }
+
+    fn turmoil() -> Option<Engine<Process>> {
+        Some(firedrill_sim_driver::engine(firedrill_sim_driver::Postcard))
     }
 
     fn invariants(invariants: &mut Invariants<Self>) {
@@ -35,5 +39,5 @@ impl System for LockService {
 }
 
 fn main() {
-    firedrill::drills(LockService, "examples/lock/scenarios")
+    drills(LockService, "examples/lock/scenarios")
 }

@@ -3,7 +3,8 @@
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use firedrill::{Boot, Effects, Input, Instant, Machine, Now, System};
+use firedrill_machine::{Effects, Input, Instant, Machine, Now, Startup};
+use serde::{Deserialize, Serialize};
 
 /// How long the server lends the lock, by its clock.
 const TERM: Duration = Duration::from_millis(100);
@@ -13,13 +14,13 @@ const USE: Duration = Duration::from_millis(75);
 const AGAIN: Duration = Duration::from_millis(30);
 
 /// When a client asked: by its own clock, which begins anew with every boot.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(crate) struct Asked {
     boot: u32,
     at: Instant,
 }
 
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
 pub(crate) enum Message {
     Ask(Asked),
     /// Says which question it answers.
@@ -33,7 +34,7 @@ pub(crate) enum Process {
 }
 
 impl Process {
-    pub(crate) fn boot<S: System>(boot: &Boot<'_, S>, from_answer: bool) -> Self {
+    pub(crate) fn new(boot: &Startup<'_, ()>, from_answer: bool) -> Self {
         let now = boot.now.instant;
         if boot.host.0 == 0 {
             // It may have lent the lock right before it died, and has written nothing down.

@@ -1,9 +1,7 @@
 //! Drills of registers on the crate `raft`: do clients get answers that fit together?
 
-mod peer;
-
-use firedrill::{Answer, Belief, Boot, Clients, Invariants, Sort, System, Words};
-use peer::{Ask, Peer, Told};
+use firedrill::prelude::*;
+use raft_registers::{Ask, Peer, Protobuf, Told};
 use serde::Deserialize;
 
 #[derive(Clone)]
@@ -22,7 +20,11 @@ impl System for Raft {
     type Config = Config;
 
     fn boot(&self, boot: Boot<'_, Self>) -> Peer {
-        Peer::boot(&boot, boot.config.promises_early)
+        Peer::new(&boot.startup(), boot.config.promises_early)
+    }
+
+    fn turmoil() -> Option<Engine<Peer>> {
+        Some(firedrill_sim_driver::engine(Protobuf))
     }
 
     fn clients() -> Option<Clients<Peer>> {
@@ -55,5 +57,5 @@ impl System for Raft {
 }
 
 fn main() {
-    firedrill::drills(Raft, "scenarios")
+    drills(Raft, "scenarios")
 }

@@ -4,23 +4,27 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use firedrill::{Boot, Effects, Input, Instant, Machine, Now, RequestId, Rng, System, WriteId, Written};
+use firedrill_machine::{Effects, Input, Instant, Machine, Now, RequestId, Rng, Startup, WriteId, Written};
 use raft::prelude::{Config, Entry, HardState, Message};
 use raft::storage::MemStorage;
-use raft::{RawNode, StateRole};
+use raft::{GetEntriesContext, RawNode, StateRole, Storage as _};
 
 const TICK: Duration = Duration::from_millis(50);
+/// Every so many writes, one record replaces the log. That drops the votes and entries which later ones have overwritten.
+const CHECKPOINT_EVERY: u64 = 100;
+/// How many bytes of entries one message may carry.
+const APPEND_BYTES_MAX: u64 = 64 << 10;
 
 /// What a client asks.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Ask {
+pub enum Ask {
     Write(u64, u64),
     Read(u64),
 }
 
 /// What it is told.
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Told {
+pub enum Told {
     Written,
     Value(Option<u64>),
     NotLeader,
@@ -28,14 +32,14 @@ pub(crate) enum Told {
 
 /// What is written to disk at a time.
 #[derive(Debug, Clone)]
-pub(crate) struct Record {
-    vote: Option<HardState>,
-    entries: Vec<Entry>,
+pub struct Record {
+    pub(crate) vote: Option<HardState>,
+    pub(crate) entries: Vec<Entry>,
 }
 
 /// One node.
-pub(crate) struct Peer {
-    pub(crate) raft: RawNode<MemStorage>,
+pub struct Peer {
+    pub raft: RawNode<MemStorage>,
     registers: BTreeMap<u64, u64>,
     peers: BTreeMap<u64, SocketAddr>,
     tick_at: Instant,
@@ -44,15 +48,16 @@ pub(crate) struct Peer {
     held: Vec<(u64, Vec<Message>)>,
     /// Whether messages leave before that: a defect.
     promises_early: bool,
+    has_lost_a_write: bool,
 }
 
 impl Peer {
-    pub(crate) fn boot<S: System<Node = Self>>(boot: &Boot<'_, S>, promises_early: bool) -> Self {
+    pub fn new(boot: &Startup<'_, Record>, promises_early: bool) -> Self {
         let peers: BTreeMap<u64, SocketAddr> = (1..).zip(boot.hosts.iter().copied()).collect();
         let id = boot.host.0 as u64 + 1;
         let store = MemStorage::new_with_conf_state((peers.keys().copied().collect::<Vec<_>>(), vec![]));
         boot.recovered.iter().for_each(|record| keep(&store, record));
-        let config = Config { id, election_tick: 10, heartbeat_tick: 2, ..Config::default() };
+        let config = Config { id, election_tick: 10, heartbeat_tick: 2, max_size_per_msg: APPEND_BYTES_MAX, ..Config::default() };
         let silent = slog::Logger::root(slog::Discard, slog::o!());
         Self {
             raft: RawNode::new(&config, store, &silent).expect("the configuration is valid"),
@@ -62,11 +67,29 @@ impl Peer {
             rng: boot.seed.rng(),
             held: Vec::new(),
             promises_early,
+            has_lost_a_write: false,
         }
     }
 
-    pub(crate) fn leads(&self) -> bool {
+    pub fn leads(&self) -> bool {
         self.raft.raft.state == StateRole::Leader
+    }
+
+    /// Whether it has departed because its disk refused a write.
+    pub fn has_lost_a_write(&self) -> bool {
+        self.has_lost_a_write
+    }
+
+    /// The vote and all entries, including those that are not durable yet.
+    fn whole_log(&self) -> Record {
+        let store = self.raft.store();
+        let end = store.last_index().expect("memory does not fail") + 1;
+
+        let mut entries = Vec::new();
+        if end > 1 {
+            entries = store.entries(1, end, None, GetEntriesContext::empty(false)).expect("no entry is compacted");
+        }
+        Record { vote: Some(store.rl().hard_state().clone()), entries }
     }
 
     fn send(&self, messages: Vec<Message>, effects: &mut Effects<Self>) {
@@ -133,7 +156,10 @@ impl Machine for Peer {
                 free.into_iter().for_each(|(_, messages)| self.send(messages, effects));
             }
             // A node that cannot write must not promise anything.
-            Input::Persisted(_, Written::Refused) => return effects.depart(),
+            Input::Persisted(_, Written::Refused) => {
+self.has_lost_a_write = true;
+return effects.depart();
+}
         }
         while self.raft.has_ready() {
             let mut ready = self.raft.ready();
@@ -147,7 +173,11 @@ impl Machine for Peer {
             } else {
                 self.held.push((number, promises));
             }
-            effects.persist(WriteId(number), record);
+            if number % CHECKPOINT_EVERY == 0 {
+                effects.checkpoint(WriteId(number), vec![self.whole_log()]);
+            } else {
+                effects.persist(WriteId(number), record);
+            }
             self.raft.advance_append_async(ready);
         }
         // The crate draws it from the operating system.

@@ -11,7 +11,7 @@ use super::variables::{SEED_VAR, var};
 use crate::model::exit::Exit;
 use crate::model::file::find;
 use crate::model::outcome::Failure;
-use crate::model::scenario::{Campaign, DrillSpec};
+use crate::model::scenario::{Campaign, DrillSpec, EngineKind};
 use crate::model::seeds::{SEEDS_VAR, Seeds};
 use crate::running::fuzz;
 use crate::running::system::{System, Words};
@@ -22,7 +22,7 @@ const SEEDS: Seeds = Seeds { from: 0, to: 200 };
 const SEEDS_AT_ONCE: usize = 50;
 
 /// The `main` of a test target: a test for each scenario file in the folder and below it, and one, `fuzz`, that plays random
-/// drills. Ends the process.
+/// drills. With [`System::turmoil`], each file that names no engine is played on both. Ends the process.
 ///
 /// ```toml
 /// # Cargo.toml
@@ -89,25 +89,78 @@ fn tests<S: System>(system: &Arc<S>, folder: &Path) -> Result<Vec<Trial>, String
         let scenario = DrillSpec::load(&file.path, Words::<S>::of_system().dialect());
         // A finding would pass with most other seeds.
         let seed = seed.filter(|_| !scenario.as_ref().is_ok_and(|scenario| scenario.finding.is_some()));
-        if let Ok(scenario) = scenario
-            && let Some(campaign) = scenario.campaign.clone()
-        {
-            let system = Arc::clone(system);
-            let test = move || fuzz_like(&*system, &scenario, &campaign);
-            tests.push(Trial::test(format!("{name}::fuzz"), test));
+        if let Ok(scenario) = &scenario {
+            tests.extend(campaign_test(system, format!("{name}::fuzz"), scenario.clone()));
+
+            // A finding repeats only on the engine that has found it.
+            if S::turmoil().is_some()
+                && scenario.engine.is_none()
+                && scenario.finding.is_none()
+                && scenario.fits_turmoil()
+            {
+                tests.extend(turmoil_tests(system, &name, scenario, &file.path, seed));
+            }
         }
+
         let system = Arc::clone(system);
-        tests.push(Trial::test(name, move || play(&*system, &file.path, seed)));
+        tests.push(Trial::test(name, move || play(&*system, &file.path, seed, None)));
     }
     let system = Arc::clone(system);
     tests.push(Trial::test("fuzz", move || call(&*system, &["fuzz", "--seeds", &seeds.to_string()])));
     Ok(tests)
 }
 
+/// The test of a file's `[fuzz]`, if it has one.
+fn campaign_test<S: System>(system: &Arc<S>, name: String, mut scenario: DrillSpec) -> Option<Trial> {
+    let campaign = scenario.campaign.clone()?;
+    let system = Arc::clone(system);
+
+    // Each engine has to find a known defect by itself.
+    if campaign.finds.is_some() {
+        scenario.engine.get_or_insert(EngineKind::Event);
+    }
+    Some(Trial::test(name, move || fuzz_like(&*system, &scenario, &campaign)))
+}
+
+/// The tests that play a file on turmoil too. A campaign without `finds` has both engines already.
+fn turmoil_tests<S: System>(
+    system: &Arc<S>,
+    name: &str,
+    scenario: &DrillSpec,
+    path: &Path,
+    seed: Option<u64>,
+) -> Vec<Trial> {
+    let engine = Some(EngineKind::Turmoil);
+    let mut tests = Vec::new();
+
+    if scenario.campaign.as_ref().is_some_and(|campaign| campaign.finds.is_some()) {
+        tests.extend(campaign_test(
+            system,
+            format!("{name}::fuzz::turmoil"),
+            DrillSpec { engine, ..scenario.clone() },
+        ));
+    }
+
+    let system = Arc::clone(system);
+    let path = path.to_owned();
+    tests.push(Trial::test(format!("{name}::turmoil"), move || play(&*system, &path, seed, engine)));
+    tests
+}
+
 /// Plays one file, and fails with its story.
-fn play<S: System>(system: &S, path: &Path, seed: Option<u64>) -> Result<(), Failed> {
-    let (path, seed) = (path.to_string_lossy(), seed.map(|seed| format!("--seed={seed}")));
-    call(system, &["run", &path].into_iter().chain(seed.as_deref()).collect::<Vec<_>>())
+fn play<S: System>(
+    system: &S,
+    path: &Path,
+    seed: Option<u64>,
+    engine: Option<EngineKind>,
+) -> Result<(), Failed> {
+    let path = path.to_string_lossy();
+    let seed = seed.map(|seed| format!("--seed={seed}"));
+    let engine = engine.map(|engine| format!("--engine={}", engine.name()));
+
+    let mut arguments = vec!["run", &path];
+    arguments.extend(seed.as_deref().into_iter().chain(engine.as_deref()));
+    call(system, &arguments)
 }
 
 /// Calls the command, and fails with what it prints unless it passes. Progress is shown at once: a test that prints nothing looks as if it

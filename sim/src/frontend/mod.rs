@@ -6,6 +6,7 @@ pub(crate) mod harness;
 #[doc(hidden)]
 pub mod in_test;
 pub(crate) mod library;
+pub mod prelude;
 #[doc(hidden)]
 pub mod starter;
 mod variables;

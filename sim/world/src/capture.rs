@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use crate::time::{Duration, Instant};
+use firedrill_machine::{Duration, Instant};
 
 /// Frames kept per directed pair; at default configuration 34 minutes of them.
 pub const FRAMES_KEPT: usize = 4096;

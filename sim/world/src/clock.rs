@@ -5,7 +5,7 @@
 //! machine's uptime, which nothing steps and a restart of the machine ends.
 //! Both read whole microseconds, rounded down; [`HostClock::when`] rounds up, so a wake-up is never early.
 
-use crate::time::{Duration, Instant, Now, WallTime};
+use firedrill_machine::{Duration, Instant, Now, WallTime};
 
 /// The rate of a right clock, in millionths.
 const RIGHT_PPM: u32 = 1_000_000;

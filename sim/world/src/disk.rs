@@ -1,4 +1,4 @@
-//! The modelled disk of one host: an append-only list of records that become durable in order.
+//! The modelled disk of one host: a list of records, whose appends and checkpoints become durable in order.
 //!
 //! A record is durable when its write is complete, and only then is it reported. Power loss drops what is not
 //! durable, except that of the writes under way the first few may have made it: how many is drawn, and the process
@@ -9,49 +9,10 @@
 
 use std::collections::VecDeque;
 
+use firedrill_machine::simulation::{DiskHealth, FaultId};
+use firedrill_machine::{Instant, Rng, Write, WriteId, Written};
+
 use crate::clock::Uptime;
-use crate::fault_log::FaultId;
-use crate::rng::Rng;
-use crate::time::{Duration, Instant};
-
-/// A write's name, chosen by the machine.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct WriteId(pub u64);
-
-/// What became of a write.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Written {
-    /// It is durable, or the disk says so.
-    Durable,
-    /// Nothing of it was written.
-    Refused,
-}
-
-/// How a disk treats writes.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum DiskHealth {
-    /// Each write is durable after this long, never before the one ahead of it.
-    Answers(Duration),
-    /// Each write is refused after this long.
-    Full(Duration),
-    /// Each write is reported as durable after this long, but a power loss takes back what was written since this
-    /// began.
-    Unsynced(Duration),
-    /// No write completes.
-    Dead,
-}
-
-impl DiskHealth {
-    /// As good as a disk can be.
-    pub const GOOD: Self = Self::Answers(Duration::ZERO);
-
-    const fn latency(self) -> Option<Duration> {
-        match self {
-            Self::Answers(latency) | Self::Full(latency) | Self::Unsynced(latency) => Some(latency),
-            Self::Dead => None,
-        }
-    }
-}
 
 /// One host's disk.
 #[derive(Debug)]
@@ -61,7 +22,11 @@ pub struct Disk<R> {
     written: Vec<Uptime>,
     /// How many of `durable` survive a power loss.
     synced: usize,
-    pending: VecDeque<(WriteId, R, Uptime)>,
+    /// How many of `written` do. A checkpoint has one entry there for all its records.
+    synced_writes: usize,
+    /// What survives it instead, after a checkpoint that was not synced.
+    replaced: Option<(Vec<R>, Vec<Uptime>)>,
+    pending: VecDeque<(WriteId, Write<R>, Uptime)>,
     /// How many of `pending`, from the front, have a completion under way.
     under_way: usize,
     last_completion: Instant,
@@ -78,6 +43,8 @@ impl<R> Disk<R> {
             durable: Vec::new(),
             written: Vec::new(),
             synced: 0,
+            synced_writes: 0,
+            replaced: None,
             pending: VecDeque::new(),
             under_way: 0,
             last_completion: Instant::ZERO,
@@ -106,6 +73,8 @@ impl<R> Disk<R> {
     /// The disk is replaced by an empty one. True when there was anything on it.
     pub fn lose(&mut self) -> bool {
         self.synced = 0;
+        self.synced_writes = 0;
+        self.replaced = None;
         self.written.clear();
         !std::mem::take(&mut self.durable).is_empty()
     }
@@ -118,7 +87,17 @@ impl<R> Disk<R> {
         token: WriteId,
         record: R,
     ) -> (Option<Instant>, Option<FaultId>) {
-        self.pending.push_back((token, record, uptime));
+        self.change((now, uptime), token, Write::Append(record))
+    }
+
+    /// As [`write`](Self::write), also for a checkpoint.
+    pub(crate) fn change(
+        &mut self,
+        (now, uptime): (Instant, Uptime),
+        token: WriteId,
+        change: Write<R>,
+    ) -> (Option<Instant>, Option<FaultId>) {
+        self.pending.push_back((token, change, uptime));
         let felt = match self.health {
             DiskHealth::Answers(latency) => !latency.is_zero(),
             DiskHealth::Full(_) | DiskHealth::Dead => true,
@@ -131,9 +110,7 @@ impl<R> Disk<R> {
     /// Changes the health; the completions now due of writes that waited.
     pub fn set_health(&mut self, now: Instant, health: DiskHealth, fault: Option<FaultId>) -> Vec<Instant> {
         (self.health, self.fault) = (health, fault);
-        if !matches!(health, DiskHealth::Unsynced(_)) {
-            self.synced = self.durable.len();
-        }
+        self.sync();
         std::iter::from_fn(|| self.next_completion(now)).collect()
     }
 
@@ -151,11 +128,24 @@ impl<R> Disk<R> {
         Some((token, Written::Durable))
     }
 
-    fn keep(&mut self, record: R, uptime: Uptime) {
-        self.durable.push(record);
+    fn keep(&mut self, change: Write<R>, uptime: Uptime) {
+        match change {
+            Write::Append(record) => self.durable.push(record),
+            Write::Replace(records) => {
+                let old_records = std::mem::replace(&mut self.durable, records);
+                let old_times = std::mem::take(&mut self.written);
+                self.replaced.get_or_insert((old_records, old_times));
+            }
+        }
         self.written.push(uptime);
+        self.sync();
+    }
+
+    fn sync(&mut self) {
         if !matches!(self.health, DiskHealth::Unsynced(_)) {
             self.synced = self.durable.len();
+            self.synced_writes = self.written.len();
+            self.replaced = None;
         }
     }
 
@@ -174,9 +164,12 @@ impl<R> Disk<R> {
                 made_it.for_each(|(_, record, uptime)| self.keep(record, uptime));
             }
             DiskHealth::Unsynced(_) => {
-                let torn = self.durable.len() > self.synced;
+                let torn = self.replaced.is_some() || self.durable.len() > self.synced;
+                if let Some(before) = self.replaced.take() {
+                    (self.durable, self.written) = before;
+                }
                 self.durable.truncate(self.synced);
-                self.written.truncate(self.synced);
+                self.written.truncate(self.synced_writes);
                 return self.fault.filter(|_| torn);
             }
             DiskHealth::Answers(_) | DiskHealth::Full(_) | DiskHealth::Dead => {}
@@ -197,8 +190,10 @@ impl<R> Disk<R> {
 
 #[cfg(test)]
 mod tests {
+    use firedrill_machine::Duration;
+
     use super::*;
-    use crate::rng::Seed;
+    use firedrill_machine::Seed;
 
     const MS: Duration = Duration::from_millis(1);
 
@@ -255,6 +250,38 @@ mod tests {
         assert_eq!(disk.end(false), Some(FaultId(3)));
         assert_eq!(disk.durable(), [1]);
         assert_eq!(disk.end(false), None, "there is nothing left to take");
+    }
+
+    fn checkpoint(disk: &mut Disk<u64>, records: &[u64]) {
+        disk.change((Instant::ZERO, Uptime::default()), WriteId(0), Write::Replace(records.to_vec()));
+    }
+
+    #[test]
+    fn power_loss_keeps_a_checkpoint_whole_or_not_at_all() {
+        let left = |seed| {
+            let mut disk = disk(seed);
+            write(&mut disk, 1);
+            checkpoint(&mut disk, &[7, 8]);
+            write(&mut disk, 2);
+            disk.end(false);
+            disk.durable().to_vec()
+        };
+        let seen: std::collections::BTreeSet<Vec<u64>> = (0..64).map(left).collect();
+        assert_eq!(seen, [vec![], vec![1], vec![7, 8], vec![7, 8, 2]].into());
+    }
+
+    #[test]
+    fn power_loss_takes_back_checkpoints_that_were_not_synced() {
+        let mut disk = disk(1).with(vec![1, 2]);
+        disk.set_health(Instant::ZERO, DiskHealth::Unsynced(Duration::ZERO), Some(FaultId(3)));
+        write(&mut disk, 3);
+        checkpoint(&mut disk, &[7]);
+        checkpoint(&mut disk, &[8]);
+        while disk.complete().is_some() {}
+        assert_eq!(disk.durable(), [8]);
+
+        assert_eq!(disk.end(false), Some(FaultId(3)));
+        assert_eq!(disk.durable(), [1, 2]);
     }
 
     #[test]

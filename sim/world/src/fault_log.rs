@@ -1,8 +1,6 @@
 //! Which faults were applied, and which of them changed anything.
 
-/// A handle to an applied fault, to ask later whether it changed anything.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct FaultId(pub usize);
+use firedrill_machine::simulation::FaultId;
 
 /// One flag per applied fault.
 #[derive(Debug, Default)]

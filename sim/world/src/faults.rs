@@ -4,8 +4,9 @@ use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use crate::disk::DiskHealth;
-use crate::host::HostIx;
+use firedrill_machine::HostIx;
+use firedrill_machine::simulation::DiskHealth;
+
 use crate::network::{LinkSpec, Sieve};
 
 /// One direction between two hosts: sender, receiver.

@@ -2,18 +2,11 @@
 
 use std::net::{Ipv4Addr, SocketAddr};
 
-use serde::{Deserialize, Serialize};
-
-use crate::disk::DiskHealth;
-use crate::time::WallTime;
+use firedrill_machine::WallTime;
+use firedrill_machine::simulation::DiskHealth;
 
 /// The port of the hosts that [`HostSpec::cluster`] makes.
 const PORT: u16 = 7000;
-
-/// A host, by its position among the hosts of the run.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct HostIx(pub usize);
 
 /// A host before the run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -67,28 +67,31 @@ mod machine;
 mod network;
 mod observer;
 mod queue;
-mod rng;
+#[doc(hidden)]
+pub mod quirks;
 mod service;
 mod sim;
-mod time;
-mod timers;
 mod traffic;
 
 pub use capture::{Capture, FRAMES_KEPT};
 pub use clock::{HostClock, Uptime};
 pub use directory::{Directory, Hop};
-pub use disk::{Disk, DiskHealth, WriteId, Written};
-pub use fault_log::{FaultId, FaultLog};
+pub use disk::Disk;
+pub use fault_log::FaultLog;
 pub use faults::{Fault, Way};
-pub use host::{HostIx, HostSpec, HostState};
+#[doc(inline)]
+pub use firedrill_machine::simulation::{DiskHealth, FaultId};
 #[doc(hidden)]
-pub use machine::OutputSummary;
-pub use machine::{Boot, Effects, Input, Machine, RequestId, Source, Trigger, Vacancy};
+pub use firedrill_machine::simulation::{OutputSummary, Vacancy};
+#[doc(inline)]
+pub use firedrill_machine::{
+    Duration, Effect, Effects, HostIx, Input, Instant, Machine, Now, RequestId, Rng, Seed, Source, Startup,
+    Timers, WallTime, WriteId, Written, micros,
+};
+pub use host::{HostSpec, HostState};
+pub use machine::{Boot, Trigger};
 pub use network::{Fate, LinkSpec, Network, Sieve};
 pub use observer::{Flow, Handled, Observer};
-pub use rng::{Rng, Seed};
 pub use service::{Arrival, NoService, Service, Uses};
 pub use sim::{Sim, Stats};
-pub use time::{Duration, Instant, Now, WallTime, micros};
-pub use timers::Timers;
 pub use traffic::{Passage, Traffic};

@@ -9,9 +9,10 @@
 
 use std::collections::VecDeque;
 
-use crate::fault_log::{FaultId, FaultLog};
-use crate::rng::{Rng, Seed};
-use crate::time::{Duration, Instant, micros};
+use firedrill_machine::simulation::FaultId;
+use firedrill_machine::{Duration, Instant, Rng, Seed, micros};
+
+use crate::fault_log::FaultLog;
 
 /// How much later than the longest latency a reordered frame may arrive, as a multiple of it.
 const REORDER_LATENCIES_MAX: u64 = 10;

@@ -1,9 +1,9 @@
 //! Who looks at every handled input.
 
-use crate::host::HostIx;
-use crate::machine::{Effects, Machine, Trigger};
+use firedrill_machine::{Effects, HostIx, Instant, Machine, Now};
+
+use crate::machine::Trigger;
 use crate::service::{NoService, Service};
-use crate::time::{Instant, Now};
 
 /// One handled input, right after the machine handled it.
 pub struct Handled<'a, M: Machine> {

@@ -1,9 +1,7 @@
 //! A service that all hosts use, such as a database: it is not a host, and decides itself what happens on the way.
 
-use crate::fault_log::FaultId;
-use crate::host::HostIx;
-use crate::machine::{Effects, Machine};
-use crate::time::{Instant, Now};
+use firedrill_machine::simulation::FaultId;
+use firedrill_machine::{Effects, HostIx, Instant, Machine, Now};
 
 /// A service beside the hosts, and the ways to it.
 ///

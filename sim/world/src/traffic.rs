@@ -7,9 +7,9 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::host::HostIx;
+use firedrill_machine::{HostIx, Instant};
+
 use crate::network::Fate;
-use crate::time::Instant;
 
 /// One frame from one host to another.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

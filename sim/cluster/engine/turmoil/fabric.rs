@@ -14,6 +14,7 @@ use firedrill_core::config::{Config, Secret};
 use firedrill_core::io::{Refusal, Reply};
 use firedrill_core::issuance::writer::Batch;
 use firedrill_runtime::NodeHandle;
+use firedrill_world::quirks::Sockets;
 use firedrill_world::{
     Capture, Directory, Disk, DiskHealth, Duration, Fate, FaultId, FaultLog, HostClock, HostIx, Instant,
     LinkSpec, Network, Now, Seed, Sieve, Stats, Traffic, WallTime,
@@ -24,7 +25,6 @@ use super::database_state::{Databases, Late, StateFolder};
 use super::options::TurmoilOptions;
 use super::pipe_state::{Pipe, PipeId};
 use super::probes::Probes;
-use super::quirks::Sockets;
 use super::record::{Record, What};
 use super::timers::Idle;
 use super::visit::Visit;

@@ -51,7 +51,6 @@ mod options;
 mod pipe;
 mod pipe_state;
 mod probes;
-mod quirks;
 mod record;
 mod strangers;
 #[cfg(test)]

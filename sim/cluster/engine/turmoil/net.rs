@@ -14,13 +14,13 @@ use std::task::{Context, Poll, ready};
 use bytes::{Buf as _, Bytes};
 use firedrill_core::limits::{FRAME_BYTES_MAX, FRAME_PREFIX_BYTES};
 use firedrill_runtime::{Listener, Net};
+use firedrill_world::quirks::Quirks;
 use firedrill_world::{Duration, Hop, HostIx};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, ReadBuf};
 use turmoil::net::{TcpListener, TcpStream};
 
 use super::fabric::{Fabric, Lookups, State, host_of, ip_of, number};
 use super::pipe::Outbound;
-use super::quirks::Quirks;
 use crate::engine::dialect;
 
 thread_local! {

@@ -6,10 +6,9 @@ use std::task::Waker;
 
 use bytes::Bytes;
 use firedrill_core::limits::{FRAME_BYTES_MAX, FRAME_PREFIX_BYTES};
+use firedrill_world::quirks::Quirks;
 use firedrill_world::{FaultId, HostIx, Instant};
 use tokio::sync::Notify;
-
-use super::quirks::Quirks;
 
 /// Frames that the kernels of both sides hold for one connection before a write waits.
 pub(super) const WINDOW_FRAMES: usize = 64;

@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use super::draws::{PROGRAMS, RandomDrills};
 use super::drill::Loaded;
+use super::engines;
 use super::list::list;
 use crate::adapters::interface::{Backend, Listing, Repertoire, Request, Topic};
 use crate::analysis::artifact::Artifact;
@@ -13,10 +14,10 @@ use crate::analysis::backend::{Drill, Halt, Settings, Source, names_program};
 use crate::analysis::campaign::{Generator, Report, Steered, Terms};
 use crate::analysis::steer::{self, Corpus};
 use crate::model::file::Table;
-use crate::model::scenario::{DrillSpec, SHARED_BOOT};
+use crate::model::scenario::{DrillSpec, EngineKind, SHARED_BOOT};
 use crate::model::schema::schema_of;
 use crate::output::results::Rule;
-use crate::running::drill::Driver;
+use crate::running::drill::{Driver, HOW_TO_GET_TURMOIL, NO_TURMOIL};
 use crate::running::pool::Pool;
 
 const SERVERS: &[Topic] = &[Topic {
@@ -65,6 +66,21 @@ impl<S: Driver> Systems<S> {
         }
     }
 
+    fn has_machines() -> bool {
+        S::dialect().capabilities.machines
+    }
+
+    /// The engine that the command line names for a state machine.
+    fn chosen_engine(settings: &Settings) -> Result<Option<EngineKind>, Halt> {
+        match engines::chosen(settings) {
+            Some(_) if !Self::has_machines() => Ok(None),
+            Some(EngineKind::Turmoil) if !S::has_turmoil() => {
+                Err(format!("--engine turmoil: {NO_TURMOIL}; {HOW_TO_GET_TURMOIL}").into())
+            }
+            engine => Ok(engine),
+        }
+    }
+
     fn read(&self, source: &Source, settings: &Settings) -> Result<DrillSpec, Halt> {
         let recorded =
             source.artifact.as_ref().map(|(path, json)| Artifact::from_json(json, path)).transpose()?;
@@ -75,6 +91,11 @@ impl<S: Driver> Systems<S> {
             &|path| source.include(path),
             files,
         )?;
+
+        if let Some(engine) = Self::chosen_engine(settings)? {
+            let scenario = DrillSpec { engine: Some(engine), ..scenario };
+            return S::check(&scenario).map(|()| scenario).map_err(Halt::Beyond);
+        }
 
         match settings.iter().find(|(flag, value)| *flag != "engine" || *value != S::ENGINE) {
             Some((flag, _)) => {
@@ -147,7 +168,8 @@ impl<S: Driver> Backend for Systems<S> {
             files.push((file.path.clone(), drill));
         }
         let demands = like.as_ref().map(DrillSpec::demands).unwrap_or_default();
-        let draws = match like {
+        let engine = Self::chosen_engine(request.settings)?;
+        let mut draws = match like {
             Some(like) if request.crash_points && self.name == PROGRAMS => {
                 RandomDrills::at_crash_points(self.pool.clone(), self.name, like, demands, request.stop)?
             }
@@ -157,6 +179,7 @@ impl<S: Driver> Backend for Systems<S> {
                 RandomDrills::new(self.pool.clone(), self.name, like, demands, options, request.stop)
             }
         };
+        draws.engine = engine.or(draws.engine);
         Ok(Arc::new(Steered(draws, Box::new(Corpus::new(request.steering, files)))))
     }
 
@@ -170,7 +193,23 @@ impl<S: Driver> Backend for Systems<S> {
 
     fn terms(&self, report: &Report) -> Terms {
         let flags = if report.crash_points().is_some() { " --crash-points" } else { "" };
-        Terms { flags: flags.to_owned(), ..Terms::default() }
+        let engine = report.mix[engines::FLAG].as_str().and_then(EngineKind::named);
+
+        let mut terms =
+            Terms { flags: engine.map_or_else(|| flags.to_owned(), EngineKind::flag), ..Terms::default() };
+        if S::has_turmoil() {
+            terms.venues.insert(EngineKind::Event.name().to_owned(), ("the event engine", ""));
+            terms.venues.insert(EngineKind::Turmoil.name().to_owned(), ("turmoil", ""));
+        }
+        terms
+    }
+
+    fn extend(&self, cli: clap::Command) -> clap::Command {
+        if Self::has_machines() { engines::add_flag(cli) } else { cli }
+    }
+
+    fn flags(&self) -> &'static [&'static str] {
+        if Self::has_machines() { &[engines::FLAG] } else { &[] }
     }
 
     fn rules(&self) -> Vec<Rule> {

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use firedrill_world::HostIx;
 
 use super::drill::Loaded;
+use super::engines;
 use super::faults::{classifier, storage_faults};
 use crate::analysis::backend::{Drill, Halt};
 use crate::analysis::campaign::{
@@ -19,9 +20,9 @@ use crate::model::ordering::{Gather, OrderByKey};
 use crate::model::outcome::Failure;
 use crate::model::record::{Expectation, Record, ServiceWork};
 use crate::model::scenario::{
-    Breakpoint, CHECKED, Demands, Dialect, DrillSpec, Fact, FaultSet, FuzzOptions, MEETS_WORK, MustJudge,
-    Pattern, Purpose, SEEDS_A_BOOT, ServiceCall, Start, Trigger, VerbId, describe, earliest_with_breakpoints,
-    shared_boot, with_backend, without_steps,
+    Breakpoint, CHECKED, Demands, Dialect, DrillSpec, EngineKind, Fact, FaultSet, FuzzOptions, MEETS_WORK,
+    MustJudge, Pattern, Purpose, SEEDS_A_BOOT, ServiceCall, Start, Trigger, VerbId, describe,
+    earliest_with_breakpoints, shared_boot, with_backend, without_steps,
 };
 use crate::model::verdict::{Cause, Process};
 use crate::running::drill::{
@@ -52,6 +53,8 @@ pub(crate) struct RandomDrills<S: Driver> {
     /// The table of situations before any drill.
     survival: Survival,
     order: Option<SeedOrder>,
+    /// The only engine of the campaign, if the file or the command line has chosen one.
+    pub(super) engine: Option<EngineKind>,
 }
 
 impl<S: Driver> RandomDrills<S> {
@@ -137,6 +140,7 @@ impl<S: Driver> RandomDrills<S> {
         Self {
             pool,
             backend,
+            engine: like.as_ref().and_then(|like| like.engine),
             like,
             kept,
             spared,
@@ -245,7 +249,7 @@ impl<S: Driver> RandomDrills<S> {
         let pairs = steer::pairs(&drill.steps, &acted, steer::NEAR);
         let mut tested = Tested {
             seed,
-            venue: S::ENGINE.into(),
+            venue: S::engine_of(drill).into(),
 
             void: failure.as_ref().and(record.void.as_ref()).map(crate::output::terminal::render),
             events: record.stats.events,
@@ -391,7 +395,12 @@ impl<S: Driver> Drills for RandomDrills<S> {
     type Event = Trigger;
 
     fn draw(&self, seed: u64) -> DrillSpec {
-        DrillSpec { expects: self.kept.every(), ..(self.random)(seed) }
+        let drill = DrillSpec { expects: self.kept.every(), ..(self.random)(seed) };
+        if S::has_turmoil() {
+            engines::place(seed, drill, self.engine)
+        } else {
+            DrillSpec { engine: None, ..drill }
+        }
     }
 
     fn outline(&self, DrillSpec { seed, steps, hosts, time_limit, .. }: &DrillSpec) -> Outline<Trigger> {
@@ -425,6 +434,9 @@ impl<S: Driver> Drills for RandomDrills<S> {
             return None;
         }
         spare(&mut drill, &self.spared, words);
+        if drill.is_on_turmoil() && !drill.fits_turmoil() {
+            return None;
+        }
         self.can_be_a_file(&drill).then_some(drill)
     }
 
@@ -453,6 +465,9 @@ impl<S: Driver> Draws for RandomDrills<S> {
         report.survival = self.survival.clone();
         if let Some(points) = self.crash_points {
             report.mix = serde_json::json!({ CRASH_POINT: points });
+        }
+        if let Some(engine) = self.engine {
+            report.mix = serde_json::json!({ engines::FLAG: engine.name() });
         }
         self.kept.begin(&mut report, self.like.as_ref().map_or(&[], |like| &like.files));
         report
@@ -515,11 +530,12 @@ impl<S: Driver> Draws for RandomDrills<S> {
     }
 
     fn open(&self, drill: DrillSpec) -> (Arc<dyn Drill>, &'static str) {
-        (Arc::new(Loaded::new(self.pool.clone(), drill)), S::ENGINE)
+        let engine = S::engine_of(&drill);
+        (Arc::new(Loaded::new(self.pool.clone(), drill)), engine)
     }
 
-    fn venue(&self, _seed: u64) -> &'static str {
-        S::ENGINE
+    fn venue(&self, seed: u64) -> &'static str {
+        if S::has_turmoil() { S::engine_of(&self.draw(seed)) } else { S::ENGINE }
     }
 
     fn round_length(&self) -> u64 {

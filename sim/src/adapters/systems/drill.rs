@@ -81,7 +81,11 @@ impl<S: Driver> Drill for Loaded<S> {
 
         let requests = (0..count).map(move |index| RunRequest::new(self.scenario.variant(variant(index))));
         Box::new(Lookahead::new(&self.pool, stop).batch(requests).map(move |(request, record)| {
-            Ok(Trial::of(outcome(&request.scenario, S::ENGINE, record?), &head.hosts, &demands))
+            Ok(Trial::of(
+                outcome(&request.scenario, S::engine_of(&request.scenario), record?),
+                &head.hosts,
+                &demands,
+            ))
         }))
     }
 
@@ -108,7 +112,7 @@ impl<S: Driver> Drill for Loaded<S> {
         let files = if play.record && !play.may_reuse { S::files_of_last_run() } else { Default::default() };
         let kinder =
             story.then(|| with_kinder_setting(&self.pool, &self.scenario, &record, &play.stop)).flatten();
-        let mut outcome = outcome(&self.scenario, S::ENGINE, record);
+        let mut outcome = outcome(&self.scenario, S::engine_of(&self.scenario), record);
         outcome.record.basis.with_setting = kinder;
         outcome.recording.files = files;
         Ok(Outcome { traced: traced.map(|seen| Box::new(seen) as _), ..outcome })
@@ -119,7 +123,7 @@ impl<S: Driver> Drill for Loaded<S> {
             self.pool.play(&self.request(Options { seed: play.seed, ..Options::TOLD }), &play.stop)?;
         let story = story::story(self.pool.clone(), Arc::clone(&self.scenario), &record, play);
         let kinder = with_kinder_setting(&self.pool, &self.scenario, &record, &play.stop);
-        let mut outcome = outcome(&self.scenario, S::ENGINE, record);
+        let mut outcome = outcome(&self.scenario, S::engine_of(&self.scenario), record);
         outcome.record.basis.with_setting = kinder;
         Ok((outcome, story))
     }

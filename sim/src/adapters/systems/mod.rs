@@ -3,6 +3,7 @@
 mod backend;
 mod draws;
 mod drill;
+mod engines;
 mod faults;
 mod list;
 mod outcome;

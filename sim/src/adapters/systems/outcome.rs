@@ -7,7 +7,7 @@ use crate::analysis::backend::{Head, Outcome, Recording, Settings, StepText, Wor
 use crate::model::outcome::Applied;
 use crate::model::record::trail::happening;
 use crate::model::record::{Event, Record};
-use crate::model::scenario::{Breakpoint, DrillSpec, describe};
+use crate::model::scenario::{Breakpoint, DrillSpec, EngineKind, describe};
 use crate::model::text::say::{Fact, span};
 use crate::output::terminal::setting;
 
@@ -19,7 +19,7 @@ pub(crate) fn head(scenario: &DrillSpec) -> Head {
         hosts: scenario.hosts.iter().map(|host| host.name.clone()).collect(),
         steps: scenario.steps.len(),
         files: scenario.files.clone(),
-        flags: String::new(),
+        flags: flags(scenario),
     }
 }
 
@@ -42,7 +42,17 @@ pub(crate) fn outcome(scenario: &DrillSpec, engine: &str, mut record: Record) ->
     let recording = recording(scenario, &mut record);
 
     let settings = Settings::from([("engine".to_owned(), engine.into())]);
-    Outcome { settings, wording, recording, ..Outcome::new(record, scenario.off.clone()) }
+    Outcome {
+        settings,
+        flags: flags(scenario),
+        wording,
+        recording,
+        ..Outcome::new(record, scenario.off.clone())
+    }
+}
+
+fn flags(scenario: &DrillSpec) -> String {
+    scenario.engine.map(EngineKind::flag).unwrap_or_default()
 }
 
 fn recording(scenario: &DrillSpec, record: &mut Record) -> Recording {
@@ -68,10 +78,12 @@ fn header(scenario: &DrillSpec, seed: u64) -> Vec<Fact> {
         Some(delay) => format!("{} after the last step, or at {limit}", span(delay)),
         None => format!("at {limit}"),
     };
-    vec![
+    let mut facts = vec![
         ("seed", seed.to_string()),
         ("nodes", setting::nodes(&head(scenario).hosts)),
         ("network", setting::network(&scenario.net)),
         ("faults end", faults_end),
-    ]
+    ];
+    facts.extend(scenario.engine.map(|engine| ("engine", engine.name().to_owned())));
+    facts
 }

@@ -247,6 +247,11 @@ impl<'a> CampaignResult<'a> {
         format!("{text} ({})", say::system(&report.backend))
     }
 
+    /// Whether the system has more than one engine, so that it matters where a drill ran.
+    pub(super) fn has_venues(&self) -> bool {
+        !self.is_foreign || !self.terms.venues.is_empty()
+    }
+
     /// A venue for people, and the flags that play a drill there.
     pub(super) fn venue<'v>(&self, venue: &'v str) -> (&'v str, &'static str) {
         self.terms.venues.get(venue).copied().unwrap_or((venue, ""))

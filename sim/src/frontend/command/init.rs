@@ -31,7 +31,7 @@ use crate::output::terminal::style::{ASKED, BAD, FAINT, GOOD, STRONG, paint};
 use crate::output::terminal::wrap::padded;
 
 /// Drills of a system of the reader's own.
-fn of_a_system() -> Starter {
+fn of_a_system(library: &str) -> Starter {
     Starter {
         templates: vec![
             Template::new(
@@ -39,14 +39,21 @@ fn of_a_system() -> Starter {
                 "a first drill",
                 with_backend(starter::SCENARIO, "system"),
             ),
-            Template::new("tests/drills.rs", "a small system to replace with yours", starter::target()),
+            Template::new(
+                "src/registers.rs",
+                "a small state machine to replace with yours",
+                starter::MACHINE,
+            ),
+            Template::new("src/bin/node.rs", "a server that runs it", starter::binary(library)),
+            Template::new("tests/drills.rs", "its clients and invariants", starter::drills(library)),
             Template::new(".cargo/config.toml", "`cargo drill`, the command of your system", ALIAS),
         ],
         next: &[
-            ("test --test drills", "plays every drill, and 200 random ones"),
+            ("test --test drills", "plays every drill on both engines, and 200 random ones"),
             ("drill run", "tells what happens in each"),
             ("drill report scenarios/power-loss.toml", "draws one as a page"),
             ("drill list", "the keys, verbs, facts and events of scenario files"),
+            ("run --bin node a data/a 127.0.0.1:8001 a=127.0.0.1:7001", "starts a real cluster of one node"),
         ],
         program: Some("cargo"),
         advice: "",
@@ -104,12 +111,12 @@ pub(super) fn init(context: &mut Context<'_>, args: &InitArgs) -> Result<Exit, H
         super::files::exists(&args.folder.as_deref().unwrap_or(Path::new("")).join(file))?;
     }
 
+    let folder = args.folder.as_deref().unwrap_or(Path::new(""));
     let (starter, subject) = match &plan {
         Some(plan) => (plan.starter(args)?, Subject::Programs(compose::DRILL)),
-        None => choose(context, args),
+        None => choose(context, args, folder)?,
     };
     let Starter { mut templates, next, program, advice } = starter;
-    let folder = args.folder.as_deref().unwrap_or(Path::new(""));
     let out = &mut *context.out;
 
     let is_package = args.system || args.turmoil.is_some();
@@ -122,16 +129,23 @@ pub(super) fn init(context: &mut Context<'_>, args: &InitArgs) -> Result<Exit, H
     // First, so that nothing is written beside a package that cannot use it.
     let package = match &args.turmoil {
         Some(target) => Some(Package::for_turmoil(folder, target, &source)?),
-        None if args.system => Some(Package::for_state_machine(folder, &source)?),
+        None if matches!(subject, Subject::StateMachine) => {
+            Some(Package::for_state_machine(folder, &source)?)
+        }
         None => None,
     };
     if let Some(Package { path, added, .. }) = package.as_ref().filter(|package| !package.added.is_empty()) {
+        writeln!(out, "  {}  {}: {}", paint(GOOD, padded("changed", 8)), path.display(), added.join(", "))?;
+    }
+    if let Some(package) = package.as_ref().filter(|_| matches!(subject, Subject::StateMachine))
+        && let Some(path) = package.declare_module(starter::MODULE)?
+    {
         writeln!(
             out,
-            "  {}  {}: {}",
+            "  {}  {}: the module `{}`",
             paint(GOOD, padded("changed", 8)),
             path.display(),
-            added.join(", and ")
+            starter::MODULE
         )?;
     }
 
@@ -158,6 +172,9 @@ pub(super) fn init(context: &mut Context<'_>, args: &InitArgs) -> Result<Exit, H
     } else {
         writeln!(out, "\nThe workflow plays the findings that you keep in {}.", subject.regressions())?;
     }
+    for note in package.iter().flat_map(|package| &package.notes) {
+        writeln!(out, "{note}")?;
+    }
     if let Some(note) = note_on_source(source.git(), package.as_ref()) {
         writeln!(out, "{note}")?;
     }
@@ -167,13 +184,17 @@ pub(super) fn init(context: &mut Context<'_>, args: &InitArgs) -> Result<Exit, H
     Ok(plan.map_or(Ok(Exit::Pass), |plan| plan.report(out))?)
 }
 
-fn choose<'a>(context: &Context<'_>, args: &'a InitArgs) -> (Starter, Subject<'a>) {
+fn choose<'a>(
+    context: &Context<'_>,
+    args: &'a InitArgs,
+    folder: &Path,
+) -> Result<(Starter, Subject<'a>), String> {
     let with_first_drill = |starter: Starter, subject: fn(&'a str) -> Subject<'a>| {
         let drill = starter.templates[0].path;
         (starter, subject(drill))
     };
 
-    if let Some(target) = &args.turmoil {
+    Ok(if let Some(target) = &args.turmoil {
         (of_turmoil_tests(), Subject::Turmoil(target))
     } else if let Some(workload) = &args.driver {
         with_first_drill(driver::starter(workload, args.program.as_deref()), Subject::Programs)
@@ -187,8 +208,8 @@ fn choose<'a>(context: &Context<'_>, args: &'a InitArgs) -> (Starter, Subject<'a
         let drill = last.unwrap_or(&starter.templates[0]).path;
         (starter, Subject::Cluster(drill))
     } else {
-        (of_a_system(), Subject::StateMachine)
-    }
+        (of_a_system(&Package::library_name(folder)?), Subject::StateMachine)
+    })
 }
 
 /// Where CI gets firedrill from, or what the user has to do so that it can.

@@ -140,6 +140,8 @@ impl From<&Scenario> for DrillSpec {
             finding: None,
             may_run_longer: false,
             input_seed: None,
+            resume_within: None,
+            engine: None,
             purpose: None,
             fault_pair: None,
             secrets_of_nodes: crate::model::text::Secrets::default(),

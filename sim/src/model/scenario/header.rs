@@ -27,11 +27,23 @@ const ORACLES: &[Key] = &[key(
 )];
 
 /// `[liveness]`.
-const LIVENESS: &[Key] = &[key(
+const LIVENESS: &[Key] = &[SETTLE_WITHIN];
+
+const SETTLE_WITHIN: Key = key(
     "settle_within",
     Kind::DURATION,
     "How long the cluster may take to recover [default: the system's own limit].",
-)];
+);
+
+const RESUME_WITHIN: Key = key(
+    "resume_within",
+    Kind::DURATION,
+    "For how long after the last fault a service may fail every request of one kind, even if it recovers in the end [default: no limit].",
+);
+
+/// `[liveness]` of programs.
+pub(super) const LIVENESS_OF_PROGRAMS: Key =
+    Key { kind: Kind::table(&[SETTLE_WITHIN, RESUME_WITHIN]), ..Header::LIVENESS };
 
 /// The seed of a scenario that names none.
 pub(super) const SEED_DEFAULT: u64 = 1;
@@ -57,6 +69,8 @@ pub struct Header {
     pub off: BTreeMap<String, String>,
     /// How long the system may take to recover.
     pub settle_within: Option<Duration>,
+    /// `None` unless the back end has that key.
+    pub(crate) resume_within: Option<Duration>,
 }
 
 /// What a back end knows, and the common keys refer to.
@@ -124,6 +138,7 @@ impl Header {
 
         let fuzz = section(top, Self::FUZZ, problems);
         let liveness = section(top, scope.liveness, problems);
+        let has_resume_within = scope.liveness.kind.keys().iter().any(|key| key.name == RESUME_WITHIN.name);
 
         let mut header = Self {
             name: top.id("name", problems).map_or_else(|| default_name(files), str::to_owned),
@@ -133,7 +148,10 @@ impl Header {
             demands: Demands::read_with(top, fuzz.as_ref(), scope.invariants, problems),
             fuzz: fuzz.map(|fields| fuzz_options(&fields, scope, problems)).unwrap_or_default(),
             off: waivers(top, scope, problems),
-            settle_within: liveness.and_then(|fields| fields.period("settle_within", problems)),
+            settle_within: liveness.as_ref().and_then(|fields| fields.period(SETTLE_WITHIN.name, problems)),
+            resume_within: liveness
+                .filter(|_| has_resume_within)
+                .and_then(|fields| fields.period(RESUME_WITHIN.name, problems)),
         };
 
         header.demands.finding = finding(top, scope.invariants, problems);

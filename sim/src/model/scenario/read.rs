@@ -6,6 +6,7 @@ use std::sync::LazyLock;
 use super::clients::{CLIENTS, clients};
 use super::demands::FAILS;
 use super::dialect::Dialect;
+use super::engine::{ENGINE, EngineKind};
 use super::expects::{EXPECT, expects};
 use super::fuzz_options::FuzzOptions;
 use super::header::{Header, HeaderScope};
@@ -76,11 +77,14 @@ pub(super) const ENDS_AFTER: Key = key(
 #[doc(hidden)]
 pub fn top(words: &Dialect) -> &'static [Key] {
     static WITH_INPUT_SEED: LazyLock<Vec<Key>> = LazyLock::new(|| [TOP, &[INPUT_SEED]].concat());
+    static WITH_ENGINE: LazyLock<Vec<Key>> = LazyLock::new(|| [TOP, &[ENGINE]].concat());
 
     if words.capabilities.programs {
         &stack::TOP_OF_PROGRAMS
     } else if words.capabilities.input_seeds {
         &WITH_INPUT_SEED
+    } else if words.capabilities.machines {
+        &WITH_ENGINE
     } else {
         TOP
     }
@@ -95,7 +99,7 @@ pub(crate) fn input_seed_in(file: &Table) -> Option<u64> {
 /// Reads and checks everything.
 pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) -> Option<DrillSpec> {
     let mut merged = files.merge(&files.documents());
-    refuse_engine(&mut merged, problems);
+    refuse_engine(&mut merged, words, problems);
     let top = Fields::open(&merged, top(words), "a scenario", merged.span, problems);
 
     let (mut hosts, later) = hosts(&top, words, problems);
@@ -171,7 +175,10 @@ pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) 
         if words.capabilities.programs { top.duration(SHARED_UNTIL.name, problems) } else { None };
     let ends_after = if words.capabilities.programs { top.period(ENDS_AFTER.name, problems) } else { None };
 
+    let engine = if words.capabilities.machines { top.choice(ENGINE.name, problems) } else { None };
+
     Some(DrillSpec {
+        engine: engine.map(|position| EngineKind::ALL[position]),
         resumes,
         shared_until,
         ends_after,
@@ -190,6 +197,7 @@ pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) 
         expects,
         off: header.off,
         settle_within: header.settle_within,
+        resume_within: header.resume_within,
         fails: header.demands.fails,
         campaign: header.demands.campaign,
         finding: header.demands.finding,
@@ -203,13 +211,15 @@ pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) 
     })
 }
 
-/// Reports and removes the keys that choose an engine: these back ends have one each.
-fn refuse_engine(file: &mut Table, problems: &mut Problems) {
-    for entry in file.entries.extract_if(.., |entry| ["engine", "tick"].contains(&entry.key.as_str())) {
+/// Reports and removes the keys of the cluster's engines that this back end does not have.
+fn refuse_engine(file: &mut Table, words: &Dialect, problems: &mut Problems) {
+    let is_foreign = |key: &str| key == "tick" || key == ENGINE.name && !words.capabilities.machines;
+
+    for entry in file.entries.extract_if(.., |entry| is_foreign(&entry.key)) {
         let message = format!("`{}` is for the cluster that comes with firedrill", entry.key);
         problems
             .add(entry.key_span, message, "not for this system")
-            .help("remove it; programs, state machines and turmoil tests each run on one engine");
+            .help("remove it; this system has no such choice");
     }
 }
 
@@ -228,7 +238,11 @@ fn header(top: &Fields<'_>, files: &Files, scope: &Scope<'_>, problems: &mut Pro
         invariants: &invariants,
         fatal: &fatal,
         own_faults: &[],
-        liveness: Header::LIVENESS,
+        liveness: if scope.words.capabilities.programs {
+            super::header::LIVENESS_OF_PROGRAMS
+        } else {
+            Header::LIVENESS
+        },
     };
     Header::read(top, files, &scope, problems)
 }

@@ -8,6 +8,7 @@ use firedrill_world::{HostIx, LinkSpec};
 use super::breakpoint::{Breakpoint, Trigger};
 use super::clients::ClientLoad;
 use super::demands::Demands;
+use super::engine::EngineKind;
 use super::expects::InFuzz;
 use super::finding::{Anchors, FindingOptions, Variant};
 use super::fuzz_options::FuzzOptions;
@@ -32,6 +33,8 @@ pub struct DrillSpec {
     /// The seed of the random values that a turmoil test draws before its drill.
     #[doc(hidden)]
     pub input_seed: Option<u64>,
+    /// The engine that the file or the command line has chosen for a state machine.
+    pub(crate) engine: Option<EngineKind>,
     /// When faults are over and the cluster has to recover.
     pub time_limit: Duration,
     /// The hosts, in the order of the file.
@@ -55,6 +58,8 @@ pub struct DrillSpec {
     pub off: BTreeMap<String, String>,
     /// How long the cluster may take to recover; as long as the system says when `None`.
     pub settle_within: Option<Duration>,
+    /// How long a service may fail every request of one kind after the last fault.
+    pub(crate) resume_within: Option<Duration>,
     /// `None` unless the file has `[resumes]`.
     pub(crate) resumes: Option<Resumes>,
     /// Up to when all seeds give the same run.

@@ -37,6 +37,9 @@ impl DrillSpec {
         if let Some(seed) = self.input_seed {
             page.entry("input_seed", &Text::number(seed));
         }
+        if let Some(engine) = self.engine {
+            page.entry("engine", &Text::text(engine.name()));
+        }
         page.entry("time_limit", &Text::duration(self.time_limit));
         self.ends_after.iter().for_each(|after| page.entry("ends_after", &Text::duration(*after)));
         self.shared_until.iter().for_each(|until| page.entry("shared_until", &Text::duration(*until)));
@@ -76,9 +79,14 @@ impl DrillSpec {
             page.section("[oracles.off]");
             self.off.iter().for_each(|(name, reason)| page.entry(&bare(name), &Text::text(reason)));
         }
-        if let Some(within) = self.settle_within {
+        if self.settle_within.or(self.resume_within).is_some() {
             page.section("[liveness]");
-            page.entry("settle_within", &Text::duration(within));
+            self.settle_within
+                .iter()
+                .for_each(|within| page.entry("settle_within", &Text::duration(*within)));
+            self.resume_within
+                .iter()
+                .for_each(|within| page.entry("resume_within", &Text::duration(*within)));
         }
     }
 

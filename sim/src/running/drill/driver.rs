@@ -15,7 +15,7 @@ use super::snapshot::{self, Snapshot};
 use crate::model::file::{Report, Resolver};
 use crate::model::record::Record;
 use crate::model::scenario::stack::FaultVerb;
-use crate::model::scenario::{Dialect, DrillSpec, FuzzOptions, Start, Step, Trigger};
+use crate::model::scenario::{Dialect, DrillSpec, EngineKind, FuzzOptions, Start, Step, Trigger};
 use crate::running::fuzz::{Recovery, Rota, Survey, drawn, possible_faults, spare, usual_cluster};
 use crate::running::inspect::{Evidence, Look, Repair};
 use crate::running::stop::{SharedFlag, Stop};
@@ -40,6 +40,24 @@ pub trait Driver: Clone + Send + Sync + 'static {
     /// The same with the words that only this driver has, such as the roles of one test.
     fn own_dialect(&self) -> Dialect {
         Self::dialect()
+    }
+
+    /// Whether it has [`System::turmoil`].
+    fn has_turmoil() -> bool {
+        false
+    }
+
+    /// The name of the engine that plays this scenario.
+    fn engine_of(scenario: &DrillSpec) -> &'static str {
+        scenario.engine.map_or(Self::ENGINE, EngineKind::name)
+    }
+
+    /// Checks a scenario again after the command line has changed it.
+    ///
+    /// # Errors
+    /// Everything that is wrong with it.
+    fn check(_scenario: &DrillSpec) -> Result<(), Report> {
+        Ok(())
     }
 
     /// The keys of `[config]`, with what they mean.
@@ -237,6 +255,14 @@ pub(crate) fn recovery<S: Driver>(system: &S, like: &DrillSpec) -> Recovery {
 impl<S: System> Driver for S {
     fn dialect() -> Dialect {
         Words::<S>::of_system().dialect
+    }
+
+    fn has_turmoil() -> bool {
+        S::turmoil().is_some()
+    }
+
+    fn check(scenario: &DrillSpec) -> Result<(), Report> {
+        check_drill::<S>(scenario)
     }
 
     fn settings() -> &'static [(&'static str, &'static str)] {

@@ -53,6 +53,7 @@ pub use play::{Unplayed, Unseen};
 pub use play::{check_drill, is_outcome};
 pub use repeat::Parting;
 pub(crate) use repeat::parting;
+pub(crate) use settings::{HOW_TO_GET_TURMOIL, NO_TURMOIL};
 #[doc(hidden)]
 pub use snapshot::Snapshot;
 pub(crate) use snapshot::{alike_until, first_influence};

@@ -1,16 +1,16 @@
 //! What running nodes hold for true, for expectations and stories.
 
-use firedrill_world::{HostIx, HostState, Sim};
+use firedrill_world::{HostIx, HostState};
 
 use super::expect::{Demand, Witnesses};
 use crate::model::scenario::{Belief, Claim, DrillSpec, Fact, Pattern};
-use crate::running::system::{System, Words};
+use crate::running::system::{Simulation, System, Words};
 
 /// The nodes of a run, as expectations ask them.
 pub(super) struct Nodes<'a, S: System> {
     pub(super) scenario: &'a DrillSpec,
     pub(super) words: &'a Words<S>,
-    pub(super) sim: &'a Sim<S::Node>,
+    pub(super) sim: &'a Simulation<S::Node>,
 }
 
 impl Demand for Fact {

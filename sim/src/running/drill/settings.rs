@@ -9,6 +9,14 @@ use crate::model::scenario::stack::Stack;
 use crate::model::scenario::{Args, DrillSpec};
 use crate::running::system::System;
 
+pub(crate) const NO_TURMOIL: &str = "this system has no turmoil engine";
+pub(crate) const HOW_TO_GET_TURMOIL: &str =
+    "add the package firedrill-sim-driver to [dev-dependencies], derive Serialize and Deserialize for \
+    the messages and records, and add this to `impl System`:
+  fn turmoil() -> Option<firedrill::Engine<Self::Node>> {
+      Some(firedrill_sim_driver::engine(firedrill_sim_driver::Postcard))
+  }";
+
 /// The configuration of every host, as of now.
 pub(super) struct Settings<S: System> {
     tables: Vec<Table>,
@@ -29,6 +37,10 @@ impl<S: System> Settings<S> {
     /// A [`Report`] with everything that is wrong.
     pub(super) fn new(scenario: &DrillSpec) -> Result<Self, Report> {
         let mut problems = Problems::default();
+        if scenario.is_on_turmoil() {
+            check_turmoil::<S>(scenario, &mut problems);
+        }
+
         let mut tables = Vec::with_capacity(scenario.hosts.len());
         let stack = scenario.stack.clone().unwrap_or_default();
         for (ix, host) in scenario.hosts.iter().enumerate() {
@@ -97,5 +109,13 @@ fn configure<S: System>(
     match S::linux() {
         Some(linux) => linux.configure(table, host, stack, problems),
         None => crate::model::file::configured(table, problems),
+    }
+}
+
+fn check_turmoil<S: System>(scenario: &DrillSpec, problems: &mut Problems) {
+    if S::turmoil().is_some() {
+        scenario.check_for_turmoil(problems);
+    } else {
+        problems.add(scenario.config.span, NO_TURMOIL, "played on turmoil").help(HOW_TO_GET_TURMOIL);
     }
 }

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use firedrill_world::{DiskHealth, HostIx, HostSpec, Instant, Machine, RequestId, Seed, Sim, WallTime};
+use firedrill_world::{DiskHealth, HostIx, HostSpec, Instant, Machine, RequestId, Seed, WallTime};
 
 use super::agenda::{Place, Task};
 use super::events::Events;
@@ -32,7 +32,7 @@ use crate::running::orchestrator::{NodeReport, Orchestrator, Phase};
 use crate::running::progress;
 use crate::running::stop::Stop;
 use crate::running::system::{
-    About, Boot, Calls, Cluster, Invariant, Invariants, System, When, Words, judges,
+    About, Boot, Calls, Cluster, Invariant, Invariants, Plan, Simulation, System, When, Words, judges,
 };
 
 mod at_boot;
@@ -86,7 +86,7 @@ pub(super) struct Simulated<'s, S: System> {
     scenario: &'s DrillSpec,
     words: &'s Words<S>,
     options: Options,
-    sim: Sim<S::Node>,
+    sim: Simulation<S::Node>,
     watch: Watch<S::Node>,
     /// Who was asked to stop, and has not booted since.
     stopping: BTreeSet<HostIx>,
@@ -170,6 +170,7 @@ impl<'s, S: System> Simulated<'s, S> {
         let current_addresses = Arc::clone(&addresses);
         let configs = Arc::clone(&settings.configs);
         let names: Vec<String> = scenario.hosts.iter().map(|host| host.name.clone()).collect();
+        let names_for_engine = names.clone();
         let at_boot = AtBoot::default();
         let calls = Calls::new(options.trace, scenario.secrets().clone());
         let (faults, watched) = (at_boot.clone(), calls.clone());
@@ -206,9 +207,17 @@ impl<'s, S: System> Simulated<'s, S> {
             let workload = driver.map_or(clients.workload, |driver| driver.workload);
             Traffic::new(load, workload, servers.into_iter().collect(), &seed.fork("clients"))
         });
-        let mut sim = Sim::new(&hosts, &scenario.net, &seed.fork("engine"), boot);
+        let engine = if scenario.is_on_turmoil() { S::turmoil() } else { None };
+        let plan = Plan {
+            hosts: &hosts,
+            names: &names_for_engine,
+            net: &scenario.net,
+            seed: seed.fork("engine"),
+            factory: Box::new(boot),
+        };
+        let mut sim = Simulation::new(engine, plan);
         if scenario.steps.iter().any(|step| step.action.does(VerbId::ReplayFrames)) {
-            sim.keep_frames();
+            sim.event().keep_frames();
         }
         if options.trace {
             sim.record_traffic();
@@ -296,7 +305,7 @@ impl<'s, S: System> Simulated<'s, S> {
         if !options.trace {
             self.calls.keep(false);
             self.made.clear();
-            self.sim.forget_traffic();
+            self.sim.event().forget_traffic();
             self.beliefs.fill(Beliefs::new());
         }
     }
@@ -353,8 +362,10 @@ impl<'s, S: System> Simulated<'s, S> {
             self.break_off(*violation);
         }
         self.watch.events.clear();
-        if let Some(host) = self.watch.last.take().filter(|_| self.options.trace) {
-            self.note_beliefs(host);
+        while let Some(host) = self.watch.handlers.pop() {
+            if self.options.trace {
+                self.note_beliefs(host);
+            }
         }
         self.weigh();
     }

@@ -22,8 +22,8 @@ pub(super) struct Watch<M: Machine> {
     /// Each with the number of `events` before it.
     pub(super) reports: Vec<(usize, HostIx, NodeReport)>,
     reports_of: Reports<M>,
-    /// Who handled an input last; it may hold other things for true now.
-    pub(super) last: Option<HostIx>,
+    /// The hosts that have handled an input. They may hold other things for true now.
+    pub(super) handlers: Vec<HostIx>,
     /// Who began.
     pub(super) booted: Vec<HostIx>,
     /// The last boot of each host that was seen.
@@ -62,7 +62,7 @@ impl<M: Machine> Watch<M> {
             events,
             reports: Vec::new(),
             reports_of,
-            last: None,
+            handlers: Vec::new(),
             booted: Vec::new(),
             boots: BTreeMap::new(),
             down,
@@ -96,7 +96,7 @@ impl<M: Machine<Event: Clone + std::fmt::Debug>> Observer<M> for Watch<M> {
     fn handled(&mut self, handled: &Handled<'_, M>) -> Flow {
         self.inputs += 1;
         self.pulse.iter().for_each(|pulse| pulse.beat(handled.at));
-        self.last = Some(handled.host);
+        self.handlers.push(handled.host);
         if handled.stuck {
             self.stuck = Some(handled.host);
         }

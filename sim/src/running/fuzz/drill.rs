@@ -143,6 +143,8 @@ fn blank(size: usize) -> DrillSpec {
         finding: None,
         may_run_longer: false,
         input_seed: None,
+        resume_within: None,
+        engine: None,
         purpose: None,
         fault_pair: None,
         secrets_of_nodes: Secrets::default(),

@@ -174,6 +174,8 @@ impl Survey {
             time_limit: limit.saturating_add(RECOVERY),
             // Nobody asks for its verdict.
             settle_within: Some(Duration::from_millis(1)),
+            // A seed has the same steps on both engines.
+            engine: None,
             resumes: None,
             shared_until: None,
             ends_after: None,

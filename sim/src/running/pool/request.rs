@@ -94,6 +94,8 @@ fn subject_hash(scenario: &DrillSpec) -> u128 {
         expects,
         off,
         input_seed,
+        engine,
+        resume_within,
         files,
         // The other parts of the key have these.
         seed: _,
@@ -122,7 +124,7 @@ fn subject_hash(scenario: &DrillSpec) -> u128 {
 
     let config: Vec<_> = config.entries.iter().filter(|entry| entry.key != SHARED_BOOT).collect();
     let path = files.first().map(|file| &file.path);
-    hash(&(stack, config, config_for, expects, off, input_seed, path))
+    hash(&(stack, config, config_for, expects, off, input_seed, engine, resume_within, path))
 }
 
 pub(super) fn script_hash(scenario: &DrillSpec) -> u128 {

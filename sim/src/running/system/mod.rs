@@ -4,12 +4,17 @@
 
 pub(crate) mod calls;
 mod linux;
+mod simulator;
 
 pub(crate) use self::calls::Calls;
 #[doc(hidden)]
 pub use self::calls::{CallWatch, Watched};
 #[doc(hidden)]
 pub use self::linux::Linux;
+pub use self::simulator::Engine;
+pub(crate) use self::simulator::Simulation;
+#[doc(hidden)]
+pub use self::simulator::{Factory, Plan, Simulator};
 
 use std::any::Any;
 use std::collections::BTreeMap;
@@ -17,7 +22,7 @@ use std::fmt::Debug;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use firedrill_world::{HostIx, Instant, Machine, Now, Seed, Sim, Source};
+use firedrill_world::{HostIx, Instant, Machine, Now, Seed, Source, Startup};
 use serde::de::DeserializeOwned;
 
 use crate::model::clients::Clients;
@@ -56,35 +61,47 @@ pub trait System: Clone + Send + Sync + 'static {
         None
     }
 
+    /// The engine that runs the nodes in their production driver, on turmoil. With one, `--engine turmoil` works, and campaigns and
+    /// `cargo test` use both engines. Return `Some(firedrill_sim_driver::engine(codec))`.
+    fn turmoil() -> Option<Engine<Self::Node>> {
+        None
+    }
+
     /// Whether nodes of this configuration have clients: some programs serve nobody.
+    #[doc(hidden)]
     fn serves_clients(_config: &Self::Config) -> bool {
         true
     }
 
     /// What a client was last refused, in words that follow the name of the node: people are told when nobody is served, as then the
     /// request may be wrong. Only systems whose requests come from files need this.
+    #[doc(hidden)]
     fn unserved(_node: &Self::Node) -> Option<String> {
         None
     }
 
     /// The last read of a client and its answer, in words that follow the name of the node. Shown when no read returns a written
     /// value; only systems whose requests come from files need this.
+    #[doc(hidden)]
     fn last_read(_node: &Self::Node) -> Option<String> {
         None
     }
 
     /// Whether the node itself refused the last request, and not its operating system. A node that served clients before has to
     /// take their requests again once faults are over.
+    #[doc(hidden)]
     fn took_request(_node: &Self::Node) -> bool {
         true
     }
 
     /// What nodes of this configuration are for, where they are not all alike.
+    #[doc(hidden)]
     fn role(_config: &Self::Config) -> Role {
         Role::default()
     }
 
     /// What an event means for the verdict, if anything.
+    #[doc(hidden)]
     fn note(_event: &<Self::Node as Machine>::Event) -> Option<Note> {
         None
     }
@@ -101,16 +118,19 @@ pub trait System: Clone + Send + Sync + 'static {
     }
 
     /// Blocks until no other simulation runs in this process that would disturb this one. Held while a drill is played.
+    #[doc(hidden)]
     fn alone() -> Box<dyn Any> {
         Box::new(())
     }
 
     /// Does some work of a campaign in a process of its own, and gives back what it says. Threads are enough for most systems.
+    #[doc(hidden)]
     fn apart() -> Option<Apart> {
         None
     }
 
     /// The files of the real machine that nodes read in the last run on this thread, each with a hash of its content.
+    #[doc(hidden)]
     fn files_read() -> BTreeMap<String, String> {
         BTreeMap::new()
     }
@@ -127,7 +147,7 @@ pub trait System: Clone + Send + Sync + 'static {
     }
 }
 
-/// See [`System::role`].
+/// What the nodes of one configuration are for. The simulated Linux reports it.
 #[derive(Debug, Clone, Default)]
 #[non_exhaustive]
 pub struct Role {
@@ -145,7 +165,7 @@ pub struct Role {
     pub is_supervised: bool,
 }
 
-/// See [`System::note`].
+/// What an event means for the verdict. The simulated Linux reports it.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
 pub enum Note {
@@ -165,7 +185,7 @@ impl Note {
     pub const BY_POSIX: Self = Self::Strict("file_system = \"ext4\"");
 }
 
-/// See [`System::apart`].
+/// Does some work of a campaign in a process of its own, as the simulated Linux has to.
 pub type Apart = fn(&mut (dyn FnMut() -> Vec<u8> + Send)) -> Vec<u8>;
 
 /// What a new node is given.
@@ -190,6 +210,18 @@ pub struct Boot<'a, S: System> {
     pub recovered: &'a [<S::Node as Machine>::Record],
     /// How long ago it wrote the last of that; none when the machine has restarted since.
     pub written_ago: Option<Duration>,
+}
+
+impl<'a, S: System> Boot<'a, S> {
+    /// The part that the production driver gives a machine too, so that one constructor serves both.
+    pub fn startup(&self) -> Startup<'a, <S::Node as Machine>::Record> {
+        let mut startup = Startup::new(self.host, self.hosts);
+        startup.boot = self.boot;
+        startup.now = self.now;
+        startup.seed = self.seed.clone();
+        startup.recovered = self.recovered;
+        startup
+    }
 }
 
 /// What an event is about.
@@ -467,7 +499,7 @@ impl<S: System> Invariants<S> {
 /// The cluster at one moment, as an invariant sees it.
 pub struct Cluster<'a, S: System> {
     pub(crate) scenario: &'a DrillSpec,
-    pub(crate) sim: &'a Sim<S::Node>,
+    pub(crate) sim: &'a Simulation<S::Node>,
     pub(crate) events: &'a [(HostIx, Event<S>)],
     /// The host that an invariant has named as the culprit.
     pub(crate) blamed: std::sync::OnceLock<HostIx>,

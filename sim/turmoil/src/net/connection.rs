@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use firedrill::scenario::Operation;
 use firedrill_world::Rng;
+use firedrill_world::quirks::split_point;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::time::{Sleep, sleep};
 
@@ -16,8 +17,6 @@ use crate::io::{Ailment, HostIo, ResetSignal};
 
 /// The share of the calls that a fault strikes.
 const STRUCK_PPM: u32 = 500_000;
-/// The usual size of a length prefix.
-const PREFIX_BYTES: usize = 4;
 /// How much later the rest of a split message arrives, at most. A reader that is cancelled meanwhile may lose the first part.
 const GAP_MAX_MS: u64 = 20;
 
@@ -39,15 +38,6 @@ pub(super) struct Connection {
     /// Ends when the rest of a split message arrives.
     gap: Option<Pin<Box<Sleep>>>,
     is_shut_down: bool,
-}
-
-/// How many of at least two bytes a short read or write transfers.
-pub fn split_point(available: usize, rng: &mut Rng) -> usize {
-    assert!(available >= 2, "{available} bytes cannot be split");
-
-    // A uniform draw would hardly ever split a length prefix.
-    let most = if rng.chance_ppm(250_000) { PREFIX_BYTES } else { available };
-    usize::try_from(rng.between(1, most.min(available - 1) as u64)).expect("it is less than `available`")
 }
 
 fn perhaps_split(available: usize, rng: &mut Rng) -> Option<usize> {

@@ -24,8 +24,6 @@ use turmoil::ToSocketAddrs;
 pub use turmoil::net::{UdpSocket, lookup_host};
 
 use self::connection::Side;
-#[doc(hidden)]
-pub use self::connection::split_point;
 pub use self::stream::TcpStream;
 
 /// The halves of a [`TcpStream`].

@@ -9,19 +9,18 @@
 use std::collections::VecDeque;
 use std::net::SocketAddr;
 
+use firedrill_machine::simulation::{DiskHealth, FaultId, Vacancy};
+use firedrill_machine::{Duration, HostIx, Input, Instant, Source};
+
 use super::under_way::Packet;
 use super::{Sim, host_number};
 use crate::clock::HostClock;
-use crate::disk::DiskHealth;
-use crate::fault_log::FaultId;
 use crate::faults::{Fault, Way};
-use crate::host::{HostIx, HostState};
-use crate::machine::{Input, Source, Vacancy};
+use crate::host::HostState;
 use crate::network::{LinkSpec, Sieve};
 use crate::observer::Observer;
 use crate::queue::What;
 use crate::service::{Service, Uses};
-use crate::time::{Duration, Instant};
 
 impl<M: Uses<S>, S: Service> Sim<M, S> {
     /// Numbers a fault that the caller applies.

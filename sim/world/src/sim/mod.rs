@@ -26,20 +26,21 @@ mod under_way;
 use std::collections::VecDeque;
 use std::net::SocketAddr;
 
+use firedrill_machine::simulation::{DiskHealth, FaultId};
+use firedrill_machine::{Duration, Effects, HostIx, Input, Instant, Machine, Now, RequestId, Seed, Source};
+
 use self::under_way::{Answer, Asked, Packet};
 use crate::capture::Capture;
 use crate::clock::HostClock;
 use crate::directory::{Directory, Route};
-use crate::disk::{Disk, DiskHealth};
-use crate::fault_log::{FaultId, FaultLog};
-use crate::host::{HostIx, HostSpec, HostState};
-use crate::machine::{Boot, Effects, Input, Machine, RequestId, Source, Trigger};
+use crate::disk::Disk;
+use crate::fault_log::FaultLog;
+use crate::host::{HostSpec, HostState};
+use crate::machine::{Boot, Trigger};
 use crate::network::{LinkSpec, Network, Sieve};
 use crate::observer::{Flow, Handled, Observer};
 use crate::queue::{Entry, Queue, Slab, What};
-use crate::rng::Seed;
 use crate::service::{NoService, Service, Uses};
-use crate::time::{Duration, Instant, Now};
 use crate::traffic::Traffic;
 
 /// Counts of a run.
@@ -210,7 +211,7 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
     /// Lets observers see [`Effects::summary`] from now on.
     #[doc(hidden)]
     pub fn summarize_outputs(&mut self) {
-        self.effects.summary = Some(crate::machine::OutputSummary::default());
+        self.effects.summary = Some(firedrill_machine::simulation::OutputSummary::default());
     }
 
     /// True time of the run.

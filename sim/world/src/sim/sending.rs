@@ -1,9 +1,10 @@
 //! What a machine left to be sent or written, on its way.
 
+use firedrill_machine::{Source, To};
+
 use super::Sim;
 use super::under_way::Packet;
 use crate::directory::Hop;
-use crate::machine::{Source, To};
 use crate::network::{Fate, Sieve};
 use crate::queue::What;
 use crate::service::{Service, Uses};
@@ -52,7 +53,7 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
         let slot = &mut self.hosts[host as usize];
         let uptime = slot.clock.uptime(self.now);
         for (write, record) in self.effects.writes.drain(..) {
-            let (due, fault) = slot.disk.write((self.now, uptime), write, record);
+            let (due, fault) = slot.disk.change((self.now, uptime), write, record);
             if let Some(at) = due {
                 self.queue.push(at, host, What::Persisted(slot.boot));
             }

@@ -2,9 +2,10 @@
 //!
 //! Absent: what the service does, and what goes wrong on the way; that is the service's own model.
 
+use firedrill_machine::HostIx;
+
 use super::Sim;
 use super::under_way::{Answer, Asked};
-use crate::host::HostIx;
 use crate::machine::Trigger;
 use crate::observer::{Flow, Observer};
 use crate::queue::What;

@@ -1,10 +1,10 @@
 //! The record of the traffic, where one is wanted: see [`Traffic`].
 
+use firedrill_machine::{Instant, Source};
+
 use super::{Sim, host_number};
-use crate::machine::Source;
 use crate::network::Fate;
 use crate::service::{Service, Uses};
-use crate::time::Instant;
 use crate::traffic::Passage;
 
 impl<M: Uses<S>, S: Service> Sim<M, S> {

@@ -1,8 +1,8 @@
 //! What is on its way between hosts, and between them and the service.
 
-use crate::machine::Source;
+use firedrill_machine::{Instant, Source};
+
 use crate::service::Service;
-use crate::time::Instant;
 
 /// A message under way.
 #[derive(Debug)]

@@ -60,7 +60,8 @@ impl<'a> Workload<'a> {
         };
 
         section
-            + "\n[liveness]\n# How long the service may need after the last fault. Raise it if a queue delivers a job again only later.\nsettle_within = \"2min\"\n"
+            + "\n[liveness]\n# How long recovery may take after the drill. Raise it if a queue delivers a job again only later.\nsettle_within = \"2min\"\n"
+            + "# For how long after the last fault a service may fail every request of one kind.\nresume_within = \"2min\"\n"
             + "\n[fuzz]\n# A campaign is INCOMPLETE if a kind of fault has struck, and nothing would have noticed a failure after it.\nmust_judge = \"played\"\n"
     }
 

@@ -175,7 +175,7 @@ impl Page<'_> {
             line("hangs", &format!("the drill of seed {hung} never ended: play it alone, under a debugger"))?;
         }
         if let Some(found) = &failed.found {
-            let venue = Some(self.result.venue(&found.venue).0).filter(|_| !self.result.is_foreign);
+            let venue = Some(self.result.venue(&found.venue).0).filter(|_| self.result.has_venues());
             line("drill", &shrunk(found, venue))?;
         }
         for (needs, seeds) in &failed.unshrunk {
@@ -372,7 +372,7 @@ fn played(result: &CampaignResult<'_>) -> String {
         .map(|(venue, seeds)| format!("{} on {}", count(*seeds), result.venue(venue).0))
         .collect();
     let drills = plural_count(report.totals.seeds, "drill");
-    match report.venues.keys().next().filter(|_| !result.is_foreign) {
+    match report.venues.keys().next().filter(|_| result.has_venues()) {
         None => drills,
         Some(only) if venues.len() == 1 => format!("{drills} on {}", result.venue(only).0),
         Some(_) => format!("{drills}: {}", venues.join("; ")),

@@ -199,7 +199,12 @@ pub(crate) static TOP_OF_PROGRAMS: LazyLock<Vec<Key>> = LazyLock::new(|| {
         "A file to include, except for its steps, expectations, `seed`, `fails` and [fuzz]. This file's \
          values override it.",
     );
-    let usual = TOP.iter().map(|key| Key { required: key.required && key.name != "nodes", ..*key });
+    let liveness = crate::model::scenario::header::LIVENESS_OF_PROGRAMS;
+    let usual = TOP.iter().map(|key| match key.name {
+        "nodes" => Key { required: false, ..*key },
+        name if name == liveness.name => liveness,
+        _ => *key,
+    });
     let of_fuzz = [
         crate::model::scenario::resumes::KEY,
         crate::model::scenario::shared_boot::SHARED_UNTIL,

@@ -89,7 +89,7 @@ impl<S: System> Simulated<'_, S> {
 
         let Some(orchestrator) = &mut self.orchestrator else { return };
 
-        for observation in orchestrator.look(&self.watch.events, reports, &mut self.sim) {
+        for observation in orchestrator.look(&self.watch.events, reports, self.sim.event()) {
             self.record(observation);
         }
     }

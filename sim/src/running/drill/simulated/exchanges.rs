@@ -43,6 +43,10 @@ pub(super) struct Kind {
     pub(super) answered_at: Option<Instant>,
     /// The latest failure, unless a reply has come since.
     pub(super) failure: Option<Failure>,
+    /// When the first of those failures was.
+    failing_since: Option<Instant>,
+    /// The earlier series of failures without a reply between them, each with its first moment and its last failure.
+    pub(super) ended_outages: Vec<(Instant, Failure)>,
     /// The latest `GET` that has succeeded.
     pub(super) repeatable: Option<Arc<[u8]>>,
     first_read_at: Instant,
@@ -174,6 +178,8 @@ impl Exchanges {
             text: stack.composed.secrets.mask(text).into_owned(),
             answered_at: None,
             failure: None,
+            failing_since: None,
+            ended_outages: Vec::new(),
             repeatable: None,
             first_read_at: Instant::ZERO,
             is_repetition_unanswered: false,
@@ -218,7 +224,7 @@ impl Exchanges {
         let symptom = match outcome {
             Outcome::Success | Outcome::Rejected => {
                 kind.answered_at = Some(now);
-                kind.failure = None;
+                kind.ended_outages.extend(kind.failing_since.take().zip(kind.failure.take()));
                 kind.is_repetition_unanswered &= open.caller != Caller::Testbed;
                 if outcome == Outcome::Success && open.repeatable.is_some() {
                     if kind.repeatable.is_none() {
@@ -232,6 +238,7 @@ impl Exchanges {
             Outcome::ServerError => Symptom::ServerError,
             Outcome::Unanswered => Symptom::Silence,
         };
+        kind.failing_since.get_or_insert(now);
         kind.failure = Some(Failure { at: now, server, caller: open.caller, symptom });
     }
 

@@ -16,7 +16,7 @@ const GENERATIONS: u8 = 250;
 impl<S: System> Simulated<'_, S> {
     /// Cuts the power of a host, and boots it from the same disk at a new address.
     pub(super) fn fail_over(&mut self, host: HostIx, agenda: &mut Agenda<Turn>) -> Trace {
-        let Some((linux, SocketAddr::V4(old))) = S::linux().zip(self.sim.addr(host)) else {
+        let Some((linux, SocketAddr::V4(old))) = S::linux().zip(self.sim.event().addr(host)) else {
             return Trace::Acted(false);
         };
         let [network, generation, high, low] = old.ip().octets();
@@ -25,7 +25,7 @@ impl<S: System> Simulated<'_, S> {
 
         Arc::make_mut(&mut self.addresses.lock().unwrap_or_else(PoisonError::into_inner))[host.0] = new;
         for other in (0..self.booted.len()).map(HostIx).filter(|other| *other != host) {
-            self.sim.change_machine(other, |node| linux.move_host(node, host, ip));
+            self.sim.event().change_machine(other, |node| linux.move_host(node, host, ip));
         }
         self.apply(Fault::Start { host, wall_step_us: None, addr: Some(new), lose_disk: false }, agenda)
     }

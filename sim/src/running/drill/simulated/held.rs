@@ -35,7 +35,7 @@ impl<S: System> Simulated<'_, S> {
         let Self { scenario, sim, events, stop, .. } = self;
         crate::model::record::mask_events(&mut events.story, scenario.secrets());
         let story = &crate::model::record::entries(&events.story);
-        let mut evidence = inspector.inspect(Held { scenario, sim, story, stop, out, err })?;
+        let mut evidence = inspector.inspect(Held { scenario, sim: sim.event(), story, stop, out, err })?;
         evidence.mask(scenario.secrets());
         Ok(Evidence { at_us, digest, ..evidence })
     }

@@ -10,8 +10,9 @@ use crate::running::system::System;
 impl<S: System> Simulated<'_, S> {
     pub(super) fn begin_inside(&mut self, action: &Action, token: Token) -> Vec<Trace> {
         let begin = |host| {
-            let id = self.sim.new_fault();
-            let is_up = self.sim.change_machine(host, |node| inject_fault::<S>(node, id, Some(action)));
+            let id = self.sim.event().new_fault();
+            let is_up =
+                self.sim.event().change_machine(host, |node| inject_fault::<S>(node, id, Some(action)));
             if !is_up || action.verb.lasts() {
                 self.at_boot.faults().push(Inside { token, host, id, action: action.clone() });
             }
@@ -24,7 +25,7 @@ impl<S: System> Simulated<'_, S> {
         let ends = |fault: &mut Inside| fault.token == token && fault.action.verb.lasts();
         let ended: Vec<Inside> = self.at_boot.faults().extract_if(.., ends).collect();
         for Inside { host, id, .. } in ended {
-            self.sim.change_machine(host, |node| inject_fault::<S>(node, id, None));
+            self.sim.event().change_machine(host, |node| inject_fault::<S>(node, id, None));
             self.last_fault = self.now();
         }
     }

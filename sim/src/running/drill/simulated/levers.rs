@@ -28,7 +28,7 @@ impl<S: System> Levers for Simulated<'_, S> {
         if !self.hold.is_reached {
             let now = self.now();
             if let Some(inspector) = &mut self.hold.inspector {
-                inspector.repair(now, &mut self.sim);
+                inspector.repair(now, self.sim.event());
             }
 
             self.sim
@@ -186,8 +186,8 @@ impl<S: System> Levers for Simulated<'_, S> {
         }
         if let Some((host, op)) = traffic.turn(client, now) {
             let sent = match self.orchestrator.as_mut().filter(|_| self.settings.stack.driver.is_some()) {
-                Some(orchestrator) => orchestrator.request(client, host, &op, &mut self.sim),
-                None => self.sim.request(host, clients.request(&op), &mut self.watch).map(|(id, _)| id),
+                Some(orchestrator) => orchestrator.request(client, host, &op, self.sim.event()),
+                None => self.sim.request(host, clients.request(&op), &mut self.watch),
             };
             traffic.asked(client, host, op, now, sent);
         }

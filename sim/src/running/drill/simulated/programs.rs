@@ -115,7 +115,7 @@ impl<S: System> Simulated<'_, S> {
         } else if let Fault::Resume(host) | Fault::Stop(host) = *fault
             && let Some(since) = self.tracked[host.0].paused_at.take()
             && let Some(now) = self.sim.clock(host)
-            && let Some(node) = self.sim.machine_mut(host)
+            && let Some(node) = self.sim.event().machine_mut(host)
         {
             linux.resume(node, now.instant.since(since));
         }

@@ -20,6 +20,12 @@ pub(in crate::running::drill) fn record<S: System>(
     let steps = conductor.record(conductor.levers.options.seed.unwrap_or(scenario.seed));
     let mut cluster = conductor.levers;
     cluster.judge_history_so_far();
+
+    let faults = cluster.fault_spans(&steps.firings, phases.drill_end);
+    if phases.has_settled && cluster.events.violation.is_none() {
+        cluster.judge_ended_outages(faults.iter().map(|fault| fault.over_at).max().unwrap_or_default());
+    }
+
     cluster.warn_of_partial_name();
     cluster.miss_commands(&steps.firings);
     cluster.close_basis(phases.has_settled);
@@ -29,7 +35,6 @@ pub(in crate::running::drill) fn record<S: System>(
     if let Some((broken, host)) = cluster.events.violation.as_mut().zip(culprit) {
         broken.nodes = vec![scenario.name_of(host).to_owned()];
     }
-    let faults = cluster.fault_spans(&steps.firings, phases.drill_end);
     let work = cluster.client_work(&faults, phases.drill_end);
     let services = cluster.service_work(&faults);
     let calm_until = cluster.first_fault.unwrap_or_else(|| cluster.now());

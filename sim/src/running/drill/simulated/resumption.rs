@@ -72,7 +72,7 @@ impl<'s, S: System> Simulated<'s, S> {
     }
 
     pub(in crate::running::drill) fn release_clients(&mut self) {
-        self.orchestrator.iter_mut().for_each(|orchestrator| orchestrator.release_clients(&mut self.sim));
+        self.orchestrator.iter_mut().for_each(|orchestrator| orchestrator.release_clients(self.sim.event()));
     }
 
     fn running_clients(&self) -> impl Iterator<Item = (&Service, HostIx)> {
@@ -119,15 +119,18 @@ impl<'s, S: System> Simulated<'s, S> {
         served.filter(|(_, at)| is_late(**at)).map(|(caller, _)| *caller).collect()
     }
 
-    /// The kinds that are judged, and that have had no reply since the faults ended.
-    fn unanswered_kinds(&self) -> impl Iterator<Item = (usize, &Kind)> {
+    fn judged_kinds(&self) -> impl Iterator<Item = (usize, &Kind)> {
         let is_judged = |kind: &Kind| {
             self.resumes()
                 .and_then(|it| it.0.get(&kind.listener))
                 .is_some_and(|kinds| kinds.contains(&kind.text))
         };
-        let kinds = self.exchanges.kinds.iter().enumerate();
-        kinds.filter(move |(_, kind)| kind.answered_at < self.resumption.since && is_judged(kind))
+        self.exchanges.kinds.iter().enumerate().filter(move |(_, kind)| is_judged(kind))
+    }
+
+    /// The kinds that are judged, and that have had no reply since the faults ended.
+    fn unanswered_kinds(&self) -> impl Iterator<Item = (usize, &Kind)> {
+        self.judged_kinds().filter(|(_, kind)| kind.answered_at < self.resumption.since)
     }
 
     fn has_listener_answered(&self, listener: &Listener) -> bool {
@@ -239,7 +242,7 @@ impl<'s, S: System> Simulated<'s, S> {
 
         let Some(orchestrator) = &mut self.orchestrator else { return };
         for (host, port, bytes) in requests {
-            orchestrator.repeat(host, port, bytes, &mut self.sim);
+            orchestrator.repeat(host, port, bytes, self.sim.event());
         }
     }
 
@@ -294,11 +297,39 @@ impl<'s, S: System> Simulated<'s, S> {
 
         // Nobody knows whether a service can do without a host that is down.
         if let Some(outage) = deepest.filter(|_| self.missing().is_empty()) {
-            self.break_off(self.violation(outage, since));
+            let contradiction =
+                "a service has to resume in the time for recovery, which is `settle_within` in [liveness]";
+            self.break_off(self.violation(outage, self.now().since(since), contradiction));
         }
     }
 
-    fn violation(&self, outage: &Outage, since: Instant) -> BrokenRule {
+    /// Decides `resume_within`, once it is known when the last fault ended.
+    pub(super) fn judge_ended_outages(&mut self, faults_end: Instant) {
+        let Some(limit) = self.scenario.resume_within else { return };
+
+        let mut longest: Option<Outage> = None;
+        for (position, kind) in self.judged_kinds() {
+            for &(since, latest) in &kind.ended_outages {
+                let waited = latest.at.since(since.max(faults_end));
+                if waited > longest.as_ref().map_or(limit, |outage| outage.waited) {
+                    longest = Some(Outage {
+                        listener: kind.listener.clone(),
+                        kind: Some(position),
+                        latest,
+                        waited,
+                    });
+                }
+            }
+        }
+
+        if let Some(outage) = longest {
+            let contradiction =
+                "it has recovered in the end, but later than `resume_within` in [liveness] allows";
+            self.break_off(self.violation(&outage, outage.waited, contradiction));
+        }
+    }
+
+    fn violation(&self, outage: &Outage, waited: Duration, contradiction: &str) -> BrokenRule {
         let Failure { server, caller, symptom, .. } = outage.latest;
         let port = outage.listener.port;
 
@@ -316,15 +347,16 @@ impl<'s, S: System> Simulated<'s, S> {
             Caller::Testbed => "firedrill",
         };
 
-        let waited = time(Duration::from_secs(self.now().since(since).as_secs()));
+        let waited = time(Duration::from_secs(waited.as_secs()));
         let fact = format!(
             "{} {failure}; {caller} has asked in vain for {waited} after the faults ended",
             self.scenario.name_of(server)
         );
-        let contradiction =
-            "a service has to resume in the time for recovery, which is `settle_within` in [liveness]"
-                .to_owned();
-        BrokenRule { liveness: true, contradiction, ..RESUMES.broken(self.now(), fact).by(server) }
+        BrokenRule {
+            liveness: true,
+            contradiction: contradiction.to_owned(),
+            ..RESUMES.broken(self.now(), fact).by(server)
+        }
     }
 
     /// Whether a program has been restarted, and has neither lived nor worked for long enough to show that it stays up.

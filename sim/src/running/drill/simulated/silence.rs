@@ -24,7 +24,7 @@ impl<S: System> Simulated<'_, S> {
             self.back_off(RETRY_PAUSE);
             self.orchestrator
                 .iter_mut()
-                .for_each(|orchestrator| orchestrator.set_silence(true, &mut self.sim));
+                .for_each(|orchestrator| orchestrator.set_silence(true, self.sim.event()));
         }
     }
 
@@ -34,7 +34,7 @@ impl<S: System> Simulated<'_, S> {
             self.back_off(Duration::ZERO);
             self.orchestrator
                 .iter_mut()
-                .for_each(|orchestrator| orchestrator.set_silence(false, &mut self.sim));
+                .for_each(|orchestrator| orchestrator.set_silence(false, self.sim.event()));
         }
     }
 }

@@ -34,7 +34,7 @@ impl<S: System> Simulated<'_, S> {
     }
 
     pub(in crate::running::drill) fn enter(&mut self, phase: Phase) {
-        self.orchestrator.iter_mut().for_each(|orchestrator| orchestrator.enter(phase, &mut self.sim));
+        self.orchestrator.iter_mut().for_each(|orchestrator| orchestrator.enter(phase, self.sim.event()));
     }
 
     pub(in crate::running::drill) fn slow_recovery_limit(&self) -> Duration {
@@ -43,7 +43,7 @@ impl<S: System> Simulated<'_, S> {
 
     /// Slows down clients, probes and restarts, so that a long wait costs little real time.
     pub(in crate::running::drill) fn back_off(&mut self, pause: Duration) {
-        self.orchestrator.iter_mut().for_each(|orchestrator| orchestrator.back_off(pause, &mut self.sim));
+        self.orchestrator.iter_mut().for_each(|orchestrator| orchestrator.back_off(pause, self.sim.event()));
         self.traffic.iter_mut().for_each(|traffic| traffic.backoff = pause);
     }
 
@@ -52,7 +52,7 @@ impl<S: System> Simulated<'_, S> {
         if self.resumes().is_some() {
             self.orchestrator
                 .iter_mut()
-                .for_each(|orchestrator| orchestrator.reset_restart_backoff(&mut self.sim));
+                .for_each(|orchestrator| orchestrator.reset_restart_backoff(self.sim.event()));
         }
     }
 
@@ -67,7 +67,7 @@ impl<S: System> Simulated<'_, S> {
     /// Whether the present phase has nothing left to do.
     pub(in crate::running::drill) fn advance(&mut self) -> bool {
         let is_over =
-            self.orchestrator.as_mut().is_none_or(|orchestrator| orchestrator.advance(&mut self.sim));
+            self.orchestrator.as_mut().is_none_or(|orchestrator| orchestrator.advance(self.sim.event()));
         self.hear_orchestrator();
         is_over
     }
@@ -258,7 +258,7 @@ impl<S: System> Simulated<'_, S> {
                 let hosts = self
                     .orchestrator
                     .as_mut()
-                    .and_then(|orchestrator| orchestrator.find(role, &mut self.sim));
+                    .and_then(|orchestrator| orchestrator.find(role, self.sim.event()));
                 are_known &= hosts.is_some();
                 self.roles.extend(hosts.map(|hosts| (role.name.clone(), hosts)));
             }

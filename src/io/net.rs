@@ -1,18 +1,19 @@
-//! The network as the driver sees it: listen, dial, and byte streams.
+//! The network as a driver sees it: listen, dial, and byte streams.
 //!
-//! Limited to what both a real and a simulated network can do. Frames go one way over a stream, from the side that
-//! dialled; that side reads only to notice the end.
+//! Limited to what both a real and a simulated network can do.
 //!
-//! Absent: time limits (the core has those), except for one that only a kernel
-//! can keep: how long written data may stay unacknowledged.
+//! Absent: time limits, except for one that only a kernel can keep: how long written data may stay unacknowledged.
 
 use std::future::Future;
 use std::io;
 use std::net::SocketAddr;
+use std::time::Duration;
 
-use firedrill_core::limits::WRITE_TIMEOUT;
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
+
+/// For how long [`TokioNet`] lets written data stay unacknowledged, on Linux and Android.
+pub const UNACKNOWLEDGED_MAX: Duration = Duration::from_secs(2);
 
 /// A network to run a node on.
 pub trait Net: Clone + Send + Sync + 'static {
@@ -88,15 +89,15 @@ impl Net for TokioNet {
     }
 }
 
-/// Breaks the connection if the peer's kernel has not acknowledged data for [`WRITE_TIMEOUT`].
+/// Breaks the connection if the peer's kernel has not acknowledged data for [`UNACKNOWLEDGED_MAX`].
 ///
-/// We consider a write done once our own kernel has the bytes, so the core's limit on writes takes effect only when
+/// We consider a write done once our own kernel has the bytes, so a driver's limit on writes takes effect only when
 /// the send buffer is full: hundreds of pushes later. Until then, a connection that the peer has lost (half-open, in
 /// one direction of the pair) would swallow every push, and the kernel alone would retransmit for a quarter of an hour
-/// before it gave up. Where the option does not exist, the core still watches for silent peers and full buffers.
+/// before it gave up. Where the option does not exist, the drivers still watch for full buffers.
 #[cfg(any(target_os = "linux", target_os = "android"))]
 fn limit_unacknowledged(stream: &TcpStream) -> io::Result<()> {
-    socket2::SockRef::from(stream).set_tcp_user_timeout(Some(WRITE_TIMEOUT))
+    socket2::SockRef::from(stream).set_tcp_user_timeout(Some(UNACKNOWLEDGED_MAX))
 }
 
 #[cfg(not(any(target_os = "linux", target_os = "android")))]
@@ -127,6 +128,6 @@ mod tests {
         let addr = Listener::local_addr(&listener).unwrap();
         let stream = TokioNet.dial(addr).await.unwrap();
         let limit = socket2::SockRef::from(&stream).tcp_user_timeout().unwrap();
-        assert_eq!(limit, Some(WRITE_TIMEOUT));
+        assert_eq!(limit, Some(UNACKNOWLEDGED_MAX));
     }
 }

@@ -2,25 +2,28 @@
 
 use std::collections::BTreeMap;
 
-use firedrill_turmoil::net::split_point;
-use firedrill_world::{HostIx, Rng, Seed};
+use firedrill_machine::{HostIx, Rng, Seed};
 
 /// The share of socket calls that are irregular, in parts per million.
 const IRREGULAR_PPM: u32 = 60_000;
+/// The usual size of a length prefix.
+const PREFIX_BYTES: usize = 4;
 
 /// Gives each socket a random generator of its own, so that the order in which a host's tasks run decides nothing.
-pub(super) struct Sockets {
+pub struct Sockets {
     seed: Seed,
     /// How many sockets there have been, by role, host and peer.
     opened: BTreeMap<(&'static str, HostIx, Option<HostIx>), u64>,
 }
 
 impl Sockets {
-    pub(super) const fn new(seed: Seed) -> Self {
+    /// No socket has been opened yet.
+    pub const fn new(seed: Seed) -> Self {
         Self { seed, opened: BTreeMap::new() }
     }
 
-    pub(super) fn open(&mut self, role: &'static str, host: HostIx, peer: Option<HostIx>) -> Quirks {
+    /// The generator of the next socket of this role between these hosts.
+    pub fn open(&mut self, role: &'static str, host: HostIx, peer: Option<HostIx>) -> Quirks {
         let opened = self.opened.entry((role, host, peer)).or_default();
         *opened += 1;
 
@@ -32,23 +35,33 @@ impl Sockets {
 }
 
 /// Decides which calls on one socket are irregular.
-pub(super) struct Quirks(Box<Rng>);
+pub struct Quirks(Box<Rng>);
 
 impl Quirks {
-    pub(super) fn is_irregular(&mut self) -> bool {
+    /// Whether the next call is irregular.
+    pub fn is_irregular(&mut self) -> bool {
         self.0.chance_ppm(IRREGULAR_PPM)
     }
 
     /// Frames seldom wait together, so half of the reads try to merge them.
-    pub(super) fn merges(&mut self) -> bool {
+    pub fn merges(&mut self) -> bool {
         self.0.chance_ppm(500_000)
     }
 
     /// How many of these bytes one read or write transfers.
-    pub(super) fn portion(&mut self, available: usize) -> usize {
+    pub fn portion(&mut self, available: usize) -> usize {
         if available < 2 || !self.is_irregular() {
             return available;
         }
         split_point(available, &mut self.0)
     }
+}
+
+/// How many of at least two bytes a short read or write transfers.
+pub fn split_point(available: usize, rng: &mut Rng) -> usize {
+    assert!(available >= 2, "{available} bytes cannot be split");
+
+    // A uniform draw would hardly ever split a length prefix.
+    let most = if rng.chance_ppm(250_000) { PREFIX_BYTES } else { available };
+    usize::try_from(rng.between(1, most.min(available - 1) as u64)).expect("it is less than `available`")
 }

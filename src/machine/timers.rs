@@ -10,7 +10,7 @@ use crate::time::Instant;
 /// due at every call:
 ///
 /// ```
-/// use firedrill_world::{Duration, Instant, Timers};
+/// use firedrill_machine::{Duration, Instant, Timers};
 ///
 /// let mut timers = Timers::default();
 /// let now = Instant::ZERO;
