@@ -73,6 +73,9 @@ fn a_finding_is_shrunk_explained_and_replayed_on_its_engine() {
 
     let page = keep.join("page.html").display().to_string();
     command(&["run", &finding, "--report", &page], 1);
+    assert_has(&fs::read_to_string(&page).unwrap(), "has lost");
+
+    command(&["run", &scenario("page", ROUGH), "--report", &page], 0);
     assert_has(&fs::read_to_string(page).unwrap(), "beat");
 }
 

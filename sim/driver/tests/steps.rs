@@ -36,18 +36,20 @@ fn a_fault_has_the_same_effect_on_both_engines() {
 
     let harmless = scenario(
         "same",
-        &silenced("clock_step = { target = 'a', by = '1h' }", "hears = 'a'").replace(", for = '2s'", ""),
+        &silenced("clock_step = { target = 'a', by = '+1h' }", "hears = 'a'").replace(", for = '2s'", ""),
     );
-    command(&["run", &harmless, "--engine", "turmoil"], 3);
+    command(&["run", &harmless, "--engine", "turmoil"], 1);
 }
 
 #[test]
-fn corrupt_bytes_never_reach_a_machine() {
-    let file = scenario(
-        "corrupt",
-        &silenced("corrupt_frames = { from = 'a', to = 'b', rate = '100%' }", "hears = 'a', on = 'b'"),
-    );
-    command(&["run", &file, "--engine", "turmoil"], 0);
+fn corrupt_bytes_cost_a_connection_and_never_reach_a_machine() {
+    let text = "step = [{ at = '2s', corrupt_frames = { from = 'a', to = 'b', rate = '100%' }, for = '2s' }]
+                expect = [{ from = '1s', until = '5s', always = { event = { hears = 'a', on = 'b' } }, every = '300ms' }]";
+    let file = scenario("corrupt", text);
+
+    // These messages are not bytes on the event engine. The machine panics if one is altered.
+    command(&["run", &file, "--engine", "event"], 0);
+    assert_has(&command(&["run", &file, "--engine", "turmoil"], 1), "not again in time");
 }
 
 #[test]
@@ -55,7 +57,7 @@ fn a_timer_follows_the_rate_of_its_clock() {
     let text = "step = [{ at = '1s', clock_rate = { target = 'a', rate = '2' } }]
                 expect = [{ from = '2s', until = '5s', always = { event = { hears = 'a', on = 'b' } }, every = '60ms' }]";
     command(&["run", &scenario("rate", text), "--engine", "turmoil"], 0);
-    command(&["run", &scenario("rate", &text.replace("'2'", "'1.1'")), "--engine", "turmoil"], 3);
+    command(&["run", &scenario("rate", &text.replace("'2'", "'1.1'")), "--engine", "turmoil"], 1);
 }
 
 #[test]

@@ -46,18 +46,27 @@ impl Cluster {
         fs::create_dir_all(&folder).unwrap();
 
         // Below the ephemeral ports, so that no connection takes one while its node is down.
-        let mut free = (21_000..22_000).filter_map(|port| TcpListener::bind(("127.0.0.1", port)).ok()?.local_addr().ok());
+        let mut free = (21_000..22_000)
+            .filter_map(|port| TcpListener::bind(("127.0.0.1", port)).ok()?.local_addr().ok());
         let peer_addresses = free.by_ref().take(NODES).collect();
         let client_addresses = free.take(NODES).collect();
         Self { folder, peer_addresses, client_addresses, began: real_time() }
     }
 
     fn start(&self, node: usize) -> Process {
-        let log = fs::File::options().create(true).append(true).open(self.folder.join(format!("{node}.txt"))).unwrap();
-        let peers = self.peer_addresses.iter().enumerate().map(|(peer, address)| format!("n{peer}={address}"));
+        let log = fs::File::options()
+            .create(true)
+            .append(true)
+            .open(self.folder.join(format!("{node}.txt")))
+            .unwrap();
+        let peers =
+            self.peer_addresses.iter().enumerate().map(|(peer, address)| format!("n{peer}={address}"));
 
         let mut command = Command::new(env!("CARGO_BIN_EXE_node"));
-        command.arg(format!("n{node}")).arg(self.folder.join(node.to_string())).arg(self.client_addresses[node].to_string());
+        command
+            .arg(format!("n{node}"))
+            .arg(self.folder.join(node.to_string()))
+            .arg(self.client_addresses[node].to_string());
         Process(command.args(peers).env("CLUSTER_SECRET", "only for this test").stderr(log).spawn().unwrap())
     }
 
@@ -77,7 +86,13 @@ impl Cluster {
             if let Ok(stream) = TcpStream::connect(self.client_addresses[*node]) {
                 let answer = exchange(stream, &line).unwrap_or(Answer::Unknown);
                 if answer != Answer::Refused {
-                    return Operation { client, host: HostIx(*node), call, asked, answer: Some((self.now(), answer)) };
+                    return Operation {
+                        client,
+                        host: HostIx(*node),
+                        call,
+                        asked,
+                        answer: Some((self.now(), answer)),
+                    };
                 }
             }
             *node = (*node + 1) % NODES;
@@ -143,7 +158,12 @@ fn kill_repeatedly(cluster: &Cluster, processes: &mut Vec<Process>, writes: &Ato
         let victim = usize::try_from(rng.between(0, NODES as u64)).unwrap();
         let victims = if victim == NODES { 0..NODES } else { victim..victim + 1 };
         for Process(child) in &mut processes[victims.clone()] {
-            assert_eq!(child.try_wait().unwrap(), None, "a node has exited; its log is in {}", cluster.folder.display());
+            assert_eq!(
+                child.try_wait().unwrap(),
+                None,
+                "a node has exited; its log is in {}",
+                cluster.folder.display()
+            );
             child.kill().unwrap();
         }
         for node in victims {
@@ -163,7 +183,8 @@ fn acknowledged_writes_survive_kills() {
 
     let mut history: Vec<Operation> = thread::scope(|scope| {
         let (cluster, writes, is_over) = (&cluster, &writes, &is_over);
-        let clients: Vec<_> = (0..CLIENTS).map(|client| scope.spawn(move || load(cluster, client, writes, is_over))).collect();
+        let clients: Vec<_> =
+            (0..CLIENTS).map(|client| scope.spawn(move || load(cluster, client, writes, is_over))).collect();
 
         let killed = scope.spawn(|| kill_repeatedly(cluster, &mut processes, writes)).join();
         is_over.store(true, Ordering::Relaxed);
@@ -178,21 +199,36 @@ fn acknowledged_writes_survive_kills() {
     let reader = history.iter().map(|operation| operation.client).max().unwrap() + 1;
     let mut node = 0;
     for key in 0..=writes.load(Ordering::Relaxed) / WRITES_PER_KEY {
-        let read = std::iter::repeat_with(|| cluster.perform(reader, &mut node, Call::Read(key))).take(10).find(is_known);
+        let read = std::iter::repeat_with(|| cluster.perform(reader, &mut node, Call::Read(key)))
+            .take(10)
+            .find(is_known);
         history.push(read.expect("a final read is answered"));
     }
 
     history.sort_by_key(|operation| operation.asked);
-    let acknowledged = history.iter().filter(|operation| matches!(operation.answer, Some((_, Answer::Written)))).count();
+    let acknowledged =
+        history.iter().filter(|operation| matches!(operation.answer, Some((_, Answer::Written)))).count();
     let unknown = history.iter().filter(|operation| !is_known(operation)).count();
-    println!("{} operations: {acknowledged} acknowledged writes, and {unknown} with an unknown outcome", history.len());
+    println!(
+        "{} operations: {acknowledged} acknowledged writes, and {unknown} with an unknown outcome",
+        history.len()
+    );
 
     assert!(acknowledged > 5 * KILLS && unknown > 0, "the kills have not met the load");
     let name = |host: HostIx| format!("n{}", host.0);
-    firedrill::clients::check(&history, &name).unwrap();
+    if let Err(found) = firedrill::clients::check(&history, &name) {
+        history
+            .iter()
+            .filter(|operation| operation.call.key() == found.key)
+            .for_each(|operation| println!("{operation:?}"));
+        panic!("{}, but {}", found.fact, found.but);
+    }
 
     // The checker notices a loss in this very history.
-    let last_seen = history.iter_mut().rfind(|operation| matches!(operation.answer, Some((_, Answer::Value(Some(_)))))).unwrap();
+    let last_seen = history
+        .iter_mut()
+        .rfind(|operation| matches!(operation.answer, Some((_, Answer::Value(Some(_))))))
+        .unwrap();
     last_seen.answer = Some((cluster.now(), Answer::Value(None)));
     assert!(firedrill::clients::check(&history, &name).is_err());
 }

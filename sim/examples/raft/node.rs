@@ -37,7 +37,9 @@ async fn run() -> Result<(), Box<dyn Error>> {
     if let Some(secret) = std::env::var_os("CLUSTER_SECRET") {
         config = config.secret(secret.into_encoded_bytes());
     }
-    let (driver, handle) = Driver::start(config, Environment::open(directory)?, Protobuf, |startup| Peer::new(startup, false)).await?;
+    let (driver, handle) =
+        Driver::start(config, Environment::open(directory)?, Protobuf, |startup| Peer::new(startup, false))
+            .await?;
 
     let bound = TcpListener::bind(client_address).await;
     let clients = bound.map_err(|error| format!("cannot listen for clients on {client_address}: {error}"))?;

@@ -57,7 +57,13 @@ impl Peer {
         let id = boot.host.0 as u64 + 1;
         let store = MemStorage::new_with_conf_state((peers.keys().copied().collect::<Vec<_>>(), vec![]));
         boot.recovered.iter().for_each(|record| keep(&store, record));
-        let config = Config { id, election_tick: 10, heartbeat_tick: 2, max_size_per_msg: APPEND_BYTES_MAX, ..Config::default() };
+        let config = Config {
+            id,
+            election_tick: 10,
+            heartbeat_tick: 2,
+            max_size_per_msg: APPEND_BYTES_MAX,
+            ..Config::default()
+        };
         let silent = slog::Logger::root(slog::Discard, slog::o!());
         Self {
             raft: RawNode::new(&config, store, &silent).expect("the configuration is valid"),
@@ -87,7 +93,8 @@ impl Peer {
 
         let mut entries = Vec::new();
         if end > 1 {
-            entries = store.entries(1, end, None, GetEntriesContext::empty(false)).expect("no entry is compacted");
+            entries =
+                store.entries(1, end, None, GetEntriesContext::empty(false)).expect("no entry is compacted");
         }
         Record { vote: Some(store.rl().hard_state().clone()), entries }
     }
@@ -157,9 +164,9 @@ impl Machine for Peer {
             }
             // A node that cannot write must not promise anything.
             Input::Persisted(_, Written::Refused) => {
-self.has_lost_a_write = true;
-return effects.depart();
-}
+                self.has_lost_a_write = true;
+                return effects.depart();
+            }
         }
         while self.raft.has_ready() {
             let mut ready = self.raft.ready();

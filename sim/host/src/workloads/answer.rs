@@ -22,11 +22,21 @@ pub(crate) fn line(answer: &[u8]) -> Option<(u16, String)> {
         ["VALUE", _, _, _, ..] => next(),
         [word, ..] if word.starts_with('$') => next(),
         // Nobody knows whether it was done.
-        [word, ..] if word.starts_with('-') || word.starts_with("ERR") || word == "SERVER_ERROR" => {
+        [word, ..]
+            if is_error(word)
+                || word.starts_with('-')
+                || word.starts_with("ERR")
+                || word == "SERVER_ERROR" =>
+        {
             Some((500, String::new()))
         }
         _ => Some((200, first.trim_end().to_owned())),
     }
+}
+
+/// Protocols of one's own write that word in any case, and often with a colon.
+fn is_error(word: &str) -> bool {
+    ["err", "error"].iter().any(|error| word.trim_end_matches(':').eq_ignore_ascii_case(error))
 }
 
 /// The value that a text gives: its last number. Clients write none with a sign or a fraction.
@@ -63,6 +73,10 @@ mod tests {
         assert_eq!(line(b"VALUE 17\n"), Some((200, "VALUE 17".to_owned())));
         let errors = ["ERROR\r\n", "CLIENT_ERROR bad data chunk\r\n", "SERVER_ERROR out of memory\r\n"];
         assert_eq!(errors.map(status), [Some(500), Some(400), Some(500)]);
+        assert_eq!(
+            ["error: timeout\n", "Err 7\n", "errors 7\n"].map(status),
+            [Some(500), Some(500), Some(200)]
+        );
     }
 
     #[test]

@@ -87,7 +87,9 @@ impl From<Answer> for Reply {
 
 impl From<Operation> for Entry {
     fn from(Operation { client, host, call, asked, answer }: Operation) -> Self {
-        Self { client, host, op: call.into(), asked, reply: answer.map(|(at, answer)| (at, answer.into())) }
+        // The checkers take any reply but a refusal for an acknowledgement, so an unknown outcome must not have one.
+        let known = answer.filter(|(_, answer)| *answer != Answer::Unknown);
+        Self { client, host, op: call.into(), asked, reply: known.map(|(at, answer)| (at, answer.into())) }
     }
 }
 
@@ -163,4 +165,30 @@ pub fn elle(history: &[Operation]) -> String {
 /// Times are in nanoseconds. A call that nobody answered returns at the end of time, and one that was refused is left out.
 pub fn porcupine(history: &[Operation]) -> String {
     export::json(&History { workload: Workload::Register, entries: entries(history) })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_write_with_an_unknown_outcome_may_be_missing_or_come_late() {
+        let operation = |client, call, at, answer| Operation {
+            client,
+            host: HostIx(0),
+            call,
+            asked: Instant::from_micros(at),
+            answer: Some((Instant::from_micros(at + 1), answer)),
+        };
+        let history = |outcome| {
+            [
+                operation(0, Call::Write(1, 7), 0, outcome),
+                operation(1, Call::Read(1), 10, Answer::Value(None)),
+                operation(1, Call::Read(1), 20, Answer::Value(Some(7))),
+            ]
+        };
+
+        assert!(check(&history(Answer::Unknown), &|_| "a".to_owned()).is_ok());
+        assert!(check(&history(Answer::Written), &|_| "a".to_owned()).is_err());
+    }
 }
