@@ -3,6 +3,7 @@
 mod cluster;
 mod driver;
 mod keys;
+mod released;
 mod secrets;
 mod store;
 mod support;

@@ -9,10 +9,10 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use firedrill::Seed;
 use firedrill::drill::{Options, run_drill};
 use firedrill::prelude::*;
 use firedrill::scenario::DrillSpec;
-use firedrill::Seed;
 use firedrill_driver::{Clock, Config, Disk, Driver, Environment, Listener, Net, Postcard, Sleep};
 use turmoil::net::{TcpListener, TcpStream};
 
@@ -28,7 +28,12 @@ struct Node {
 
 impl Node {
     fn new(startup: &Startup<'_, u64>, interval: Duration) -> Self {
-        Self { hosts: startup.hosts.to_vec(), interval, sends_at: (startup.host.0 == 0).then_some(startup.now.instant), sent: 0 }
+        Self {
+            hosts: startup.hosts.to_vec(),
+            interval,
+            sends_at: (startup.host.0 == 0).then_some(startup.now.instant),
+            sent: 0,
+        }
     }
 }
 
@@ -46,7 +51,9 @@ impl Machine for Node {
                 self.sends_at = Some(now.instant.after(self.interval));
                 self.hosts[1..].iter().for_each(|host| effects.send(*host, self.sent));
             }
-            Input::Deliver { from, message } if from.host().0 == 0 => effects.persist(WriteId(message), message),
+            Input::Deliver { from, message } if from.host().0 == 0 => {
+                effects.persist(WriteId(message), message)
+            }
             Input::Persisted(WriteId(number), _) => effects.send(self.hosts[0], number),
             Input::Deliver { .. } => drop(ACKNOWLEDGED.fetch_add(1, Ordering::Relaxed)),
             Input::Boot | Input::Request { .. } => {}
@@ -169,11 +176,18 @@ fn on_bare_turmoil(interval: Duration, seed: u64, lasts: Duration) {
 
     for host in 1..=3 {
         sim.host(Ipv4Addr::new(10, 0, 0, host), move || async move {
-            let config = Config::new(&host.to_string(), (1..=3).map(|peer| format!("{peer}=10.0.0.{peer}:7000")))?;
+            let config =
+                Config::new(&host.to_string(), (1..=3).map(|peer| format!("{peer}=10.0.0.{peer}:7000")))?;
             let clock = TokioClock(tokio::time::Instant::now());
-            let environment = Environment::new(TurmoilNet, Memory::default(), clock, Seed::from_u64(seed).fork_index("host", host.into()));
+            let environment = Environment::new(
+                TurmoilNet,
+                Memory::default(),
+                clock,
+                Seed::from_u64(seed).fork_index("host", host.into()),
+            );
 
-            let (driver, _) = Driver::start(config, environment, Postcard, |startup| Node::new(startup, interval)).await?;
+            let (driver, _) =
+                Driver::start(config, environment, Postcard, |startup| Node::new(startup, interval)).await?;
             driver.run().await?;
             Ok(())
         });
@@ -185,17 +199,25 @@ fn on_bare_turmoil(interval: Duration, seed: u64, lasts: Duration) {
 }
 
 fn on_firedrill(engine: &str, interval: Duration, seed: u64, lasts: Duration) {
-    let text = format!("engine = '{engine}'\nseed = {seed}\ntime_limit = '{}s'\nnodes.count = 3", lasts.as_secs());
+    let text =
+        format!("engine = '{engine}'\nseed = {seed}\ntime_limit = '{}s'\nnodes.count = 3", lasts.as_secs());
     let no_includes = |_: &Path| Err(io::ErrorKind::NotFound.into());
-    let drill = DrillSpec::parse(&text, Path::new("compare.toml"), &no_includes, Words::<Replicas>::of_system().dialect());
+    let drill = DrillSpec::parse(
+        &text,
+        Path::new("compare.toml"),
+        &no_includes,
+        Words::<Replicas>::of_system().dialect(),
+    );
 
-    let outcome = run_drill(&Replicas(interval), &drill.expect("a drill"), Options::default()).expect("it runs");
+    let outcome =
+        run_drill(&Replicas(interval), &drill.expect("a drill"), Options::default()).expect("it runs");
     assert!(outcome.violation.is_none());
 }
 
 fn main() {
     let engine = std::env::args().nth(1).expect("an engine");
-    let numbers: Vec<u64> = std::env::args().skip(2).map(|argument| argument.parse().expect("a number")).collect();
+    let numbers: Vec<u64> =
+        std::env::args().skip(2).map(|argument| argument.parse().expect("a number")).collect();
     let [interval_ms, seeds, seconds] = numbers[..] else { panic!("three numbers follow the engine") };
 
     let interval = Duration::from_millis(interval_ms);
