@@ -580,7 +580,7 @@ pub(crate) fn describe_situation(name: &str) -> Option<&'static str> {
 }
 
 /// From minutes, as after a late NTP correction, to a day.
-fn clock_step_us(draw: &mut Draw<'_>) -> i64 {
+pub(super) fn clock_step_us(draw: &mut Draw<'_>) -> i64 {
     draw.one_of(&[2, 10, 60, 24 * 60]) * 60_000_000
 }
 

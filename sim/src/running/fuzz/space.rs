@@ -14,10 +14,11 @@ use super::draw::is_drawn;
 use super::episode::{Episode, MILLISECOND};
 use super::planner::{POWER_LOSS_KEY, Planner};
 use super::rota::Rota;
+use super::situations::clock_step_us;
 use super::survey::{Phase, Point};
 use crate::model::scenario::{
     Action, BOOTS, Breakpoint, CallFilter, EXITS, Facility, Operation, Pattern, Start, StepIx, Subject,
-    Target, Trigger, Verb, VerbId, Victim,
+    Target, Trigger, Value, Verb, VerbId, Victim,
 };
 
 /// A strike waits for one of at most this many calls of its point. Code that makes more of them in a row is a loop.
@@ -506,7 +507,7 @@ impl<'a> Planner<'a> {
         fault
     }
 
-    /// A wrong clock does harm mostly while its host cannot hear its peers. A test has too few drills to wait for that pair.
+    /// A host that is cut off, and whose clock is behind, trusts what has expired. A test has too few drills to wait for that pair.
     fn perhaps_clock_step(&mut self, strike: &Strike) -> Option<Action> {
         let properties = strike.actions[0].verb.id().properties();
         let separates = properties.victim == Victim::Links && !properties.only_slows;
@@ -523,7 +524,8 @@ impl<'a> Planner<'a> {
         if !is_allowed || self.draw.one_in(4).is_some() {
             return None;
         }
-        Some(self.draw.action(verb, self.rota.like.hosts.len()).with("target", strike.victim.clone()))
+        let by = Value::Offset(-clock_step_us(&mut self.draw));
+        Some(Action::new(verb).with("target", strike.victim.clone()).with("by", by))
     }
 
     /// Adds the restart that a strike may need. `fault` is the position of its first step.
