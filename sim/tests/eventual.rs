@@ -170,3 +170,46 @@ fn what_is_lost_or_never_told_fails() {
     assert_eq!(failures("tells_once", 150), converges);
     assert_eq!(failures("answers_early", 1_000), converges);
 }
+
+#[test]
+fn a_write_on_a_node_that_stays_down_is_explained_by_its_own_operations() {
+    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join("stays-down.toml");
+    let text = "time_limit = '4s'
+                nodes.count = 3
+                clients.count = 6
+                step = [{ at = '2s', isolate = 'b' }, { at = '3500ms', kill = 'b' }]";
+    std::fs::write(&path, text).unwrap();
+
+    let mut out = Vec::new();
+    let arguments = ["explain".to_owned(), path.display().to_string()];
+    firedrill::command::run(&WithMajority, Path::new("."), arguments, &mut out, &mut Vec::new());
+
+    let story = String::from_utf8_lossy(&out).split_whitespace().collect::<Vec<_>>().join(" ");
+    assert!(story.contains("b is still down"), "{story}");
+
+    let missing = story.split(" is missing on").next().unwrap().rsplit(' ').next().unwrap();
+    let history = story.split_once("history of key").unwrap().1;
+    assert!(history.contains(&format!("writes {missing} on b")), "{story}");
+}
+
+/// The same set with the default quorum.
+#[derive(Clone)]
+struct WithMajority;
+
+impl System for WithMajority {
+    type Node = Gossip;
+    type Config = Config;
+
+    fn boot(&self, boot: Boot<'_, Self>) -> Gossip {
+        let Boot { host, boot, hosts, names, source, now, seed, config, recovered, written_ago } = boot;
+        Sets.boot(Boot { host, boot, hosts, names, source, now, seed, config, recovered, written_ago })
+    }
+
+    fn clients() -> Option<Clients<Gossip>> {
+        Sets::clients()
+    }
+
+    fn settles_within() -> Duration {
+        Sets::settles_within()
+    }
+}

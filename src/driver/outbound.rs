@@ -213,7 +213,7 @@ impl<N: Net> Link<N> {
                 biased;
                 read = stream.read(&mut unexpected) => {
                     read?;
-                    return Err(io::Error::new(io::ErrorKind::ConnectionAborted, "the peer closed the connection"));
+                    return Err(io::Error::new(io::ErrorKind::ConnectionAborted, "the peer closed the connection; if it still runs, its log says why"));
                 }
                 has_message = self.outbox.has_message() => {
                     if !has_message {

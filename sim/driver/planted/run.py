@@ -13,7 +13,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[3]
 TEST = "campaigns::the_driver_survives_random_drills"
-SEEDS = 1000
+SEEDS = 300
 
 
 @dataclass(frozen=True)

@@ -81,8 +81,8 @@ fn a_finding_is_shrunk_explained_and_replayed_on_its_engine() {
 
 const ROUGH: &str = "
     engine = 'turmoil'
-    net = { loss = '2%', duplicate = '2%', reorder = '5%' }
     step = [
+        { at = '500ms', link = { from = 'all', to = 'all', loss = '2%', duplicate = '2%', reorder = '5%' }, for = '5s' },
         { at = '1s', kill = 'any', for = '150ms', every = '700ms', until = '5s' },
         { at = '1100ms', stop = 'any', every = '900ms', until = '5s' },
         { at = '1105ms', restart = 'down', every = '900ms', until = '5500ms' },

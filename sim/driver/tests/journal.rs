@@ -11,6 +11,8 @@ use serde::{Deserialize, Serialize};
 const TICK: Duration = Duration::from_millis(100);
 /// A peer counts as heard for this long.
 const SILENCE_MAX: Duration = Duration::from_secs(1);
+/// Once faults are over, no beat may have been lost for this long.
+const UNBROKEN_FOR: Duration = Duration::from_secs(2);
 pub(crate) const FRAME_BYTES_MAX: usize = 50_000;
 
 #[derive(Clone, Default, Deserialize)]
@@ -27,8 +29,12 @@ pub(crate) struct Config {
 
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) enum Message {
-    /// The text is the letter, repeated.
-    Beat(char, String),
+    /// The text is the letter, repeated. The beats of a process are numbered.
+    Beat {
+        number: u64,
+        letter: char,
+        text: String,
+    },
     Greeting(String),
     Untagged(Untagged),
 }
@@ -66,7 +72,16 @@ pub(crate) struct Node {
     /// Recovered, or handed to the disk.
     entries: BTreeSet<Entry>,
     writes: u64,
-    heard_at: BTreeMap<HostIx, Instant>,
+    beats: u64,
+    heard: BTreeMap<HostIx, Heard>,
+}
+
+/// The beats of one peer.
+#[derive(Clone, Copy)]
+struct Heard {
+    last_number: u64,
+    last_at: Instant,
+    unbroken_since: Instant,
 }
 
 impl Node {
@@ -100,7 +115,10 @@ impl Node {
         for _ in 0..self.rng.between(1, 2) {
             let bytes_max = if self.rng.chance_ppm(50_000) { 40_000 } else { 100 };
             let letter = if self.rng.chance_ppm(500_000) { 'a' } else { 'b' };
-            effects.send_all(self.peers.clone().into(), Message::Beat(letter, self.text(letter, bytes_max)));
+            let text = self.text(letter, bytes_max);
+
+            self.beats += 1;
+            effects.send_all(self.peers.clone().into(), Message::Beat { number: self.beats, letter, text });
         }
         for _ in 0..self.rng.between(0, 2) {
             self.write(effects);
@@ -130,9 +148,13 @@ impl Machine for Node {
                 self.tick_at = now.instant.after(TICK);
                 self.tick(effects);
             }
-            Input::Deliver { from, message: Message::Beat(letter, text) } => {
+            Input::Deliver { from, message: Message::Beat { number, letter, text } } => {
                 assert!(text == letter.to_string().repeat(text.len()), "a message was altered");
-                self.heard_at.insert(from.host(), now.instant);
+
+                let previous = self.heard.get(&from.host()).filter(|heard| heard.last_number + 1 == number);
+                let unbroken_since = previous.map_or(now.instant, |heard| heard.unbroken_since);
+                self.heard
+                    .insert(from.host(), Heard { last_number: number, last_at: now.instant, unbroken_since });
                 effects.event(Event::Heard(from.host()));
             }
             Input::Deliver { from, message: Message::Greeting(_) } => effects.event(Event::Left(from.host())),
@@ -154,7 +176,7 @@ impl Machine for Node {
     }
 
     fn frame_kind(message: &Message) -> &'static str {
-        if matches!(message, Message::Beat(..)) { "beat" } else { "greeting" }
+        if matches!(message, Message::Beat { .. }) { "beat" } else { "greeting" }
     }
 }
 
@@ -177,7 +199,8 @@ impl System for Journal {
             tick_at: boot.now.instant,
             entries: boot.recovered.iter().flat_map(|record| record.entries.iter().copied()).collect(),
             writes: 0,
-            heard_at: BTreeMap::new(),
+            beats: 0,
+            heard: BTreeMap::new(),
         }
     }
 
@@ -236,16 +259,17 @@ impl System for Journal {
             },
         );
 
-        invariants.settled("connected", "all nodes that run hear each other", |cluster| {
+        invariants.settled("connected", "all nodes that run hear every beat of each other", |cluster| {
             for (host, node) in cluster.running() {
-                let is_heard = |peer| {
-                    node.heard_at
-                        .get(&peer)
-                        .is_some_and(|at| cluster.clock(host).instant.since(*at) < SILENCE_MAX)
+                let now = cluster.clock(host).instant;
+                let is_steady = |heard: &Heard| {
+                    now.since(heard.last_at) < SILENCE_MAX && now.since(heard.unbroken_since) >= UNBROKEN_FOR
                 };
+                let is_heard = |peer| node.heard.get(&peer).is_some_and(is_steady);
+
                 if let Some((peer, _)) = cluster.running().find(|(peer, _)| *peer != host && !is_heard(*peer))
                 {
-                    return Err(format!("{} does not hear {}", cluster.name(host), cluster.name(peer)));
+                    return Err(format!("{} misses beats of {}", cluster.name(host), cluster.name(peer)));
                 }
             }
             Ok(())

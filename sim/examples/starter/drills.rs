@@ -30,7 +30,8 @@ impl System for Registers {
         }))
     }
 
-    /// Nobody is answered without the first node. A cluster that replicates needs a majority, which is the default.
+    /// Nobody is answered without the first node. The default is a majority, which suits a cluster that acknowledges a write
+    /// only once a majority has it.
     fn quorum(nodes: usize) -> usize {
         nodes
     }

@@ -20,7 +20,9 @@ use crate::model::clients::{self, Answer, Call, Operation};
 use crate::model::ordering::OrderByKey;
 use crate::model::outcome::{Entry, EntryKind};
 use crate::model::record::{Beliefs, Event, EventKind, Record, entries};
-use crate::model::scenario::{Action, Belief, DrillSpec, Host, Start, Target, VERBS, VerbId, describe};
+use crate::model::scenario::{
+    Action, Belief, CONVERGES, DrillSpec, Host, Start, Target, VERBS, VerbId, describe,
+};
 use crate::model::text::say::{counted, seconds};
 use crate::running::drill::Driver;
 use crate::running::inspect::Process;
@@ -253,9 +255,29 @@ fn matters(entries: &[Event], nodes: &[String], until_us: u64) -> Vec<Event> {
 /// The key on which answers contradict each other, and what clients asked and were told of it.
 fn calls(scenario: &DrillSpec, record: &Record) -> (u64, Vec<Asked>) {
     let history = clients::operations(&record.history);
-    let Err(found) = clients::check(&history, &|_| String::new()) else { return (0, Vec::new()) };
-    let about = |operation: &&Operation| operation.call.key() == found.key && !operation.was_refused();
-    let calls = history.iter().filter(about).take_while(|operation| operation.asked <= found.at);
+    let (key, calls): (u64, Vec<&Operation>) = match record
+        .violation
+        .as_ref()
+        .filter(|broken| broken.oracle == CONVERGES.name)
+    {
+        // Such a system is not linearizable anyway, so its first stale read would say nothing of the failure.
+        Some(broken) => {
+            let is_named =
+                |operation: &&Operation| broken.operations.contains(&(operation.client, operation.asked));
+            let named: Vec<_> = history.iter().filter(is_named).collect();
+            (named.first().map_or(0, |operation| operation.call.key()), named)
+        }
+        None => {
+            let Err(found) = clients::check(&history, &|_| String::new()) else { return (0, Vec::new()) };
+            let about =
+                |operation: &&Operation| operation.call.key() == found.key && !operation.was_refused();
+            (
+                found.key,
+                history.iter().filter(about).take_while(|operation| operation.asked <= found.at).collect(),
+            )
+        }
+    };
+
     let call = |Operation { client, host, call, asked, answer }: &Operation| {
         let host = scenario.name_of(*host);
         let told = |answer: &Answer| match answer {
@@ -275,7 +297,7 @@ fn calls(scenario: &DrillSpec, record: &Record) -> (u64, Vec<Asked>) {
             told_us: answer.as_ref().map(|(at, _)| at.as_micros()),
         }
     };
-    (found.key, calls.map(call).collect())
+    (key, calls.into_iter().map(call).collect())
 }
 
 fn tell_calls(key: u64, calls: &[Asked], text: &mut String) {

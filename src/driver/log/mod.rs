@@ -44,6 +44,7 @@ impl<D: Disk> Log<D> {
         let bytes = match log.disk.read(LOG).await {
             Ok(bytes) => bytes,
             Err(error) if error.kind() == ErrorKind::NotFound => {
+                warn!(directory = %log.disk.path().display(), "there is no log, so this node starts without records");
                 log.try_replace(&[]).await?.map_err(|error| log.failed("write", NEXT_LOG, error))?;
                 return Ok((log, Vec::new()));
             }
@@ -95,7 +96,7 @@ impl<D: Disk> Log<D> {
         if contents.length < bytes.len() {
             warn!(
                 bytes = bytes.len() - contents.length,
-                "dropped the torn tail of the log, which was never reported as durable"
+                "dropped the torn tail of the log; a crash leaves one, but if the file was cut by other means, durable records are lost"
             );
             self.truncate().await?;
         }

@@ -23,6 +23,11 @@ pub(crate) fn confine(drill: &mut DrillSpec, tuning: &FuzzOptions, words: &Diale
             && (matches!(step.start, Start::AfterStep(..))
                 || step.action.args.targets().any(|target| *target == Target::DOWN)
                 || !named.is_empty() && named.iter().all(|host| down.contains(host)));
+        // A restart stays whatever the options say, but one with `wall` also steps a clock.
+        if is_restart && !tuning.draws(VerbId::ClockStep) {
+            step.action.args.0.remove("wall");
+        }
+
         if is_restart {
             down.retain(|host| !named.contains(host));
         } else if matches!(verb, VerbId::Kill | VerbId::Crash) {

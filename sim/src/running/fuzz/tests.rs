@@ -96,6 +96,20 @@ fn every_fault_comes_at_every_point_both_at_once_and_later() {
 }
 
 #[test]
+fn a_restart_changes_no_clock_if_clock_faults_are_excluded() {
+    let has_wall = |faults: &str| {
+        let file =
+            format!("time_limit = '30s'\nnodes.count = 3\nfuzz = {{ seeds = 1, faults = ['{faults}'] }}");
+        drills(Some(&file), 100)
+            .iter()
+            .flat_map(|drill| &drill.steps)
+            .any(|step| step.action.args.offset_us("wall").is_some())
+    };
+    assert!(has_wall("-disk"));
+    assert!(!has_wall("-clock"));
+}
+
+#[test]
 fn consecutive_seeds_go_through_all_pairs() {
     let file = "time_limit = '30s'\nnodes.count = 3\nfuzz = { seeds = 1, faults = ['kill', 'pause', 'cut', 'clock_rate', 'clock_freeze'] }";
     let pairs = drills(Some(file), 300).into_iter().filter_map(|drill| drill.fault_pair);

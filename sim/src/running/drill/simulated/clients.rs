@@ -245,7 +245,8 @@ impl<S: System> Simulated<'_, S> {
         match clients::judge_eventual(workload, history, last, has_right_clocks, &name) {
             Ok(()) => self.basis.checked.push(CONVERGES.name.into()),
             Err(HistoryError::Undecided(why)) => self.basis.miss(CONVERGES.name, why),
-            Err(HistoryError::Broken(found)) => {
+            Err(HistoryError::Broken(mut found)) => {
+                found.but += &self.doubt_quorum(&found);
                 return Err(Box::new(BrokenRule {
                     at_us: self.now().as_micros(),
                     liveness: true,
@@ -253,11 +254,24 @@ impl<S: System> Simulated<'_, S> {
                 }));
             }
         }
-        if !has_right_clocks && workload.is_register_or_set() {
+        // Nothing overwrites an element of a set.
+        if !has_right_clocks && workload == Workload::Register {
             let why = "a clock is wrong, so an older write may win".to_owned();
             self.basis.miss_by("rollback", why, Some(Cause::WrongClock));
         }
         Ok(())
+    }
+
+    /// A state machine that acknowledges a write alone has not lost it while that node is down, but has to say so.
+    fn doubt_quorum(&self, found: &Anomaly) -> String {
+        let down = found.hosts.iter().find(|host| self.sim.state(**host) == HostState::Down);
+        match down {
+            Some(host) if S::linux().is_none() => format!(
+                "; {} is still down, so if only its disk has to keep a write, let `System::quorum` return the number of nodes",
+                self.scenario.name_of(*host)
+            ),
+            Some(_) | None => String::new(),
+        }
     }
 
     /// The traffic, if its history is to be judged.
