@@ -100,7 +100,7 @@ def play(binary: str, bug: str, first: int) -> str | None:
     if "1 passed" in ended.stdout:
         return None
     finding = re.search(r"✗ (.*)", ended.stdout)
-    verdict = re.search(r"FAIL +(\d+ of [\d,]+ drills)", ended.stdout)
+    verdict = re.search(r"FAIL +(\d+ of [\d,]+ drills?)", ended.stdout)
     if not (finding and verdict):
         sys.exit(f"the campaign has ended without a verdict:\n{ended.stdout}{ended.stderr}")
     return f"{verdict[1]}: {finding[1]}"
