@@ -5,7 +5,7 @@ use std::process::Command;
 
 use crate::support::{assert_has, command, folder, scenario};
 
-/// `planted/run.py` plays this with bugs in the driver.
+/// `planted/plant.py` plays this with bugs in the driver.
 #[tier::ci]
 #[test]
 fn the_driver_survives_random_drills() {

@@ -1,4 +1,4 @@
-"""Plants bugs in a copy of the production driver, and checks that a campaign on turmoil finds each: `run.py FOLDER FIRST_SEED`.
+"""Plants bugs in a copy of the production driver, and checks that a campaign on turmoil finds each: `plant.py FOLDER FIRST_SEED`.
 
 FOLDER gets the copy of the tracked files, and its build. One build serves all bugs, since `PLANTED` selects one at run time.
 """
@@ -85,7 +85,8 @@ def build(folder: Path) -> str:
         condition = f'std::env::var("PLANTED").is_ok_and(|name| name == "{bug.name}")'
         path.write_text(source.replace(bug.correct, bug.faulty.replace("PLANTED", condition)))
 
-    command = ["cargo", "test", "--locked", "--package=firedrill-sim-driver", "--test=suite", "--no-run", "--message-format=json"]
+    suite = ["--package=firedrill-sim-driver", "--test=suite"]
+    command = ["cargo", "test", "--locked", *suite, "--no-run", "--message-format=json"]
     environment = {**os.environ, "CARGO_TARGET_DIR": str(folder / "target")}
     messages = subprocess.check_output(command, cwd=copy, env=environment, text=True).splitlines()
     return str(next(filter(None, (json.loads(message).get("executable") for message in messages))))
