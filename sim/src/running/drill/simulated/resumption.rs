@@ -323,8 +323,7 @@ impl<'s, S: System> Simulated<'s, S> {
         }
 
         if let Some(outage) = longest {
-            let contradiction =
-                "it has recovered in the end, but later than `resume_within` in [liveness] allows";
+            let contradiction = "`resume_within` in [liveness] requires an earlier recovery";
             self.break_off(self.violation(&outage, outage.waited, contradiction));
         }
     }
