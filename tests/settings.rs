@@ -17,6 +17,8 @@ type Case = (&'static str, &'static str, [Answer; 3]);
 const NO_FLAG: Answer = (2, "unexpected argument");
 const NO_KEY: Answer = (2, "unknown key");
 const CLUSTER_ONLY: Answer = (2, "is for the cluster that comes with firedrill");
+/// The state machine of these cases does not implement `System::turmoil`.
+const NO_ENGINE: Answer = (2, "this system has no turmoil engine");
 const VALID: Answer = (0, "valid");
 
 /// The programs of these cases do no work.
@@ -33,7 +35,7 @@ const FLAGS: &[Case] = &[
     ("run --watch --speed 1000", "step = [{ at = '1s', isolate = 'a' }]", [(0, "isolate a"); 3]),
     ("run --quiet --report @run.html", "", [(0, "checked"); 3]),
     ("run --history @history.edn", "", [(2, "leave out --history"); 3]),
-    ("run --engine turmoil", "", [(0, "turmoil"), NO_FLAG, CLUSTER_ONLY]),
+    ("run --engine turmoil", "", [(0, "turmoil"), NO_ENGINE, CLUSTER_ONLY]),
     ("run --wire full", "", [(0, "full"), NO_FLAG, CLUSTER_ONLY]),
     ("run --sabotage refutation", "", [(0, "refutation"), NO_FLAG, CLUSTER_ONLY]),
     ("fuzz --seeds 0..4 --shard 1/2 --jobs 1 --quiet --report @fuzz.html", "", [(0, "2 drills"); 3]),
@@ -50,7 +52,7 @@ const FLAGS: &[Case] = &[
     ("fuzz --shrink-for soon", "", [(2, "write a number and its unit"); 3]),
     ("fuzz --crash-points --faults kill", "", [(2, "cannot be used with"); 3]),
     ("fuzz --profile netting", "", [(2, "cannot be used with"), NO_FLAG, CLUSTER_ONLY]),
-    ("fuzz --seeds 0 --engine turmoil --steer", "", [(0, "--steer has no effect"), NO_FLAG, CLUSTER_ONLY]),
+    ("fuzz --seeds 0 --engine turmoil --steer", "", [(0, "--steer has no effect"), NO_ENGINE, CLUSTER_ONLY]),
     ("fuzz --seeds 0..2 --wire fast --faults=-flood", "", [(0, "faults -flood"), NO_FLAG, CLUSTER_ONLY]),
     ("fuzz --wire fast --faults flood", "", [(2, "do not work with --wire fast"), NO_FLAG, CLUSTER_ONLY]),
     ("fuzz --seeds 0 --faults pause --sabotage refutation", "", [(4, "refutation"), NO_FLAG, CLUSTER_ONLY]),
@@ -73,10 +75,10 @@ const KEYS: &[Case] = &[
     ("run", "config.nothing = 1", [(2, "nothing"); 3]),
     ("run", "config_for.a.nothing = 1", [(2, "nothing"); 3]),
     ("run --format json", "engine = 'turmoil'\ntick = '5ms'", [(0, "\"tick_ms\":5"), CLUSTER_ONLY, CLUSTER_ONLY]),
-    ("run --engine event --format json", "engine = 'turmoil'", [(0, "\"engine\":\"event\""), NO_FLAG, CLUSTER_ONLY]),
+    ("run --engine event --format json", "engine = 'turmoil'", [(0, "\"engine\":\"event\""), NO_ENGINE, CLUSTER_ONLY]),
     ("run --wire full", "engine = 'turmoil'", [(2, "this file names turmoil"), NO_FLAG, CLUSTER_ONLY]),
     ("run", "tick = '5ms'", [(2, "a setting of turmoil"), CLUSTER_ONLY, CLUSTER_ONLY]),
-    ("fuzz --seeds 0", "engine = 'turmoil'", [(0, "1 drill on turmoil"), CLUSTER_ONLY, CLUSTER_ONLY]),
+    ("fuzz --seeds 0", "engine = 'turmoil'", [(0, "1 drill on turmoil"), NO_ENGINE, CLUSTER_ONLY]),
     ("validate", "clients.count = 0", [NO_KEY, (2, "how clients use it"), VALID]),
     ("validate", "workload = [{ increment = 'n', every = '1s' }]", [VALID, NO_KEY, NO_KEY]),
     ("validate", "config_restarted.a = {}", [VALID, NO_KEY, NO_KEY]),
