@@ -45,8 +45,11 @@ fn a_service_that_only_hangs_or_fails_one_kind_of_request_is_blamed() {
 #[tier::ci]
 #[test]
 fn an_outage_that_ends_by_itself_fails_only_beyond_resume_within() {
-    let with_limit =
-        |limit| shop("store", "app backs-off", "load", &format!("{SOON}{limit}\n{RESUMES}{CRASH}"));
+    // The application backs off for 12 s, which is 10 s after the store's restart.
+    let with_limit = |limit| {
+        let liveness = format!("[liveness]\nsettle_within = '15s'\n{limit}\n");
+        shop("store", "app backs-off", "load", &format!("{liveness}{RESUMES}{CRASH}"))
+    };
     with_limit("").run(0);
     with_limit("resume_within = '20s'").run(0);
 
