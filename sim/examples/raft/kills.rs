@@ -142,7 +142,7 @@ fn load(cluster: &Cluster, mut client: usize, writes: &AtomicU64, is_over: &Atom
 }
 
 /// Kills one node after another, and sometimes all at once.
-fn kill_repeatedly(cluster: &Cluster, processes: &mut Vec<Process>, writes: &AtomicU64) {
+fn kill_repeatedly(cluster: &Cluster, processes: &mut [Process], writes: &AtomicU64) {
     let mut rng = Seed::from_u64(1).rng();
 
     for _ in 0..KILLS {
