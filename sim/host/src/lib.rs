@@ -40,6 +40,7 @@ mod file;
 mod fs;
 mod id_map;
 mod inspect;
+mod interleaving;
 mod kernel;
 mod loader;
 mod mm;

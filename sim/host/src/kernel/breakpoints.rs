@@ -6,7 +6,7 @@ use firedrill::scenario::Operation;
 use firedrill::system::{CallWatch, Watched};
 use firedrill_world::{Duration, Instant};
 
-use super::Kernel;
+use super::{FileUse, Kernel};
 use crate::fs::Ino;
 use crate::net::{Address, SocketId};
 use crate::syscall;
@@ -65,6 +65,7 @@ const C_LIBRARIES: [&str; 4] = ["libc.so", "libc-2.", "libpthread-2.", "ld-musl-
 impl Kernel {
     pub(crate) fn did(&mut self, operation: Operation, ino: Ino) {
         self.note_success(operation, ino);
+        self.trace_file_use(FileUse::Change(operation), ino);
         self.breakpoints.effect = Some(Effect::File(operation, ino));
     }
 
@@ -95,6 +96,8 @@ impl Kernel {
 
     /// Reports the requests that have arrived and the replies that were written since the last time.
     pub(super) fn report_messages(&mut self) {
+        self.trace_requests();
+
         let Some(watch) = self.breakpoints.watch.as_ref().filter(|_| self.breakpoints.watched.exchanges)
         else {
             return self.net.messages.clear();

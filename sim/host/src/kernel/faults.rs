@@ -15,7 +15,7 @@ use rustix::io::Errno;
 use super::process::Death;
 use super::strikes::FailedCall;
 use super::sync::Eviction;
-use super::{End, Kernel, Wait};
+use super::{End, FileUse, Kernel, Wait};
 use crate::abi::{PAGE, Pid, SigInfo, Tid};
 use crate::fs::{Ino, Promises};
 use crate::kernel::Line;
@@ -312,6 +312,7 @@ impl Kernel {
     /// Before a file is read. The files of the real machine lie on another disk.
     pub(crate) fn check_read(&mut self, ino: Ino) -> Result<(), Errno> {
         self.note_read(ino);
+        self.trace_file_use(FileUse::Read, ino);
         match self.faults.find(|ailment| matches!(ailment, Ailment::Errors { reads: true, .. })) {
             Some((id, _)) if self.fs.is_written(ino) => {
                 Err(self.refuse_access(id, ("reading", ino), Errno::IO))

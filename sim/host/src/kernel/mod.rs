@@ -16,6 +16,7 @@ mod exec;
 mod exit;
 mod faults;
 pub(crate) mod futex;
+mod holds;
 pub(crate) mod ipc;
 mod jobs;
 mod limits;
@@ -48,6 +49,7 @@ pub(crate) use self::breakpoints::Effect;
 pub(crate) use self::clock::{Clock, ClockId, earliest};
 pub(crate) use self::crashes::Crash;
 pub(crate) use self::faults::{Ailment, Blow, Victim};
+pub(crate) use self::holds::FileUse;
 pub(crate) use self::jobs::{Captured, JobId, Outlet};
 pub(crate) use self::limits::{MEMORY, PROCESSORS};
 pub(crate) use self::path::{Follow, Lookup, Place};
@@ -227,6 +229,7 @@ pub(crate) struct Kernel {
     limits: limits::Usage,
     pub(crate) trace: Option<Trace>,
     pub(crate) breakpoints: breakpoints::Breakpoints,
+    pub(crate) holds: holds::Holds,
     pub(crate) outbox: Outbox,
 }
 
@@ -281,6 +284,7 @@ impl Kernel {
             call: Call::default(),
             trace: Trace::if_wanted(launch.hosts.own_name(), host),
             breakpoints: breakpoints::Breakpoints::default(),
+            holds: holds::Holds::default(),
             container,
             secrets: Secrets::default(),
             hostname: hostname.into_bytes(),
@@ -334,6 +338,7 @@ impl Kernel {
     /// Lets every thread run until it waits.
     pub(crate) fn run(&mut self) {
         self.net.held_message.take_if(|_| !self.breakpoints.is_hit);
+        self.end_holds();
         while let Some(packet) = self.faults.arrivals.take_due(self.clock.now()) {
             self.net.deliver(&packet);
         }

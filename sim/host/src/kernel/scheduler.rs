@@ -358,6 +358,9 @@ impl Kernel {
             self.thread_mut().state = State::Stopped;
             return false;
         }
+        if self.holds_thread() {
+            return false;
+        }
         if let Some(call) = self.thread_mut().call.take() {
             self.call = call;
             return self.execute();

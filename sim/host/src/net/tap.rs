@@ -12,7 +12,7 @@ use firedrill_world::{Duration, HostIx, Instant};
 
 use super::Network;
 use super::tcp::Stream;
-use crate::protocols::{Decoder, Outcome, Progress, Protocol, Sequence};
+use crate::protocols::{Decoder, Outcome, Progress, Protocol, Request, Sequence};
 
 /// Where the testbed's repetitions of a request come from. Its probes have another address, and are nobody's work.
 pub(crate) const REPEATER: Ipv4Addr = Ipv4Addr::new(10, 255, 0, 2);
@@ -31,6 +31,8 @@ pub(crate) struct Message {
     pub(crate) caller: HostIx,
     pub(crate) port: u16,
     pub(crate) kind: RequestKind,
+    /// What was decoded, unless it is a reply.
+    pub(crate) request: Option<Request>,
 }
 
 /// A request whose reply has not been written.
@@ -210,7 +212,8 @@ impl ServerTap {
                 RequestKind::Decoded(request.kind.clone())
             };
 
-            messages.extend(self.message(Operation::Request, kind.clone()));
+            let message = self.message(Operation::Request, kind.clone());
+            messages.extend(message.map(|message| Message { request: Some(request.clone()), ..message }));
             self.pending.push_back(Pending {
                 number: *number,
                 kind,
@@ -238,7 +241,7 @@ impl ServerTap {
 
     fn message(&self, operation: Operation, kind: RequestKind) -> Option<Message> {
         let Caller::Host(caller) = self.caller else { return None };
-        Some(Message { operation, connection: self.connection, caller, port: self.port, kind })
+        Some(Message { operation, connection: self.connection, caller, port: self.port, kind, request: None })
     }
 
     /// `arrived` are the bytes that have caused the progress.

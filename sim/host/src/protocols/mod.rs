@@ -10,6 +10,7 @@
 //!
 //! Absent: time, addresses and ports, which the caller knows; TLS and HTTP/2.
 
+mod access;
 mod bytes;
 mod codec;
 mod exchange;
@@ -19,9 +20,10 @@ mod postgres;
 mod redis;
 mod sql;
 
+pub(crate) use access::{Access, table_of};
 use codec::{Codec, Fallback};
 use exchange::Exchanges;
-pub(crate) use exchange::{Outcome, Progress, Protocol};
+pub(crate) use exchange::{Outcome, Progress, Protocol, Request};
 pub(crate) use place::Sequence;
 
 /// Follows one TCP connection.

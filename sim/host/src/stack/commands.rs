@@ -227,10 +227,10 @@ impl Commands {
             driver.printed.note(&line, now);
         } else if let Some(Running { command, printed, output, .. }) = self.running.get_mut(&job) {
             printed.note(&line, now);
-            if is_stdout && matches!(command.task, Task::Role(_) | Task::BuiltIn) {
+            if is_stdout && matches!(command.task, Task::Role(_) | Task::BuiltIn(_)) {
                 output.extend([&line, "\n"]);
             }
-            return (!matches!(command.task, Task::Ready | Task::Role(_) | Task::BuiltIn)).then_some(line);
+            return (!matches!(command.task, Task::Ready | Task::Role(_) | Task::BuiltIn(_))).then_some(line);
         }
         Some(line)
     }

@@ -2,10 +2,11 @@
 
 use firedrill::file::{Key, Kind, key, need};
 use firedrill::orchestrator::Task;
-use firedrill::scenario::{Action, Need, Objection, Verb, VerbId, WHO};
+use firedrill::scenario::{Action, Need, Objection, Race, USERS, Verb, VerbId, WHO};
 
 use super::commands::{Command, TIMEOUT};
 use crate::kernel::{Ailment, Blow, Victim};
+use crate::workloads::io::USERS_MAX;
 
 const PORT: Key =
     key("port", Kind::count(1, 65_535), "Affects only connections that have this port at either end.");
@@ -180,6 +181,24 @@ pub(crate) const VERBS: &[Verb] = &[
         ..Verb::PLAIN
     },
     Verb {
+        name: "race",
+        keys: Race::KEYS,
+        words: "race {first}[ number {first_nth}][ and {second}][ number {second_nth}][ of two visits{two_visits}]",
+        example: "race = { first = \"POST /orders/*/pay\", second = \"DELETE /orders/*\" }",
+        doc: "Goes through the interleavings of two requests of `[visit]`, and fails if one ends as neither serial order \
+              does. See [Races](races.md).",
+        ..Verb::PLAIN
+    },
+    Verb {
+        name: "overlap",
+        keys: &[need(USERS, Kind::count(2, USERS_MAX as u64), "The number of users.")],
+        words: "overlap of {users} users",
+        example: "overlap = 2",
+        doc: "Lets several users of `[visit]` and `[jobs]` work at the same time.",
+        ends: Some("leaves one user"),
+        ..Verb::PLAIN
+    },
+    Verb {
         name: "run",
         keys: &[
             need(
@@ -219,6 +238,7 @@ pub(super) enum Order {
     Run(Command),
     ReadOnly,
     Hang,
+    Overlap { users: usize },
 }
 
 impl Order {
@@ -248,6 +268,9 @@ impl Order {
             }
             VerbId::ReadOnly => Self::ReadOnly,
             VerbId::Hang => Self::Hang,
+            VerbId::Overlap => {
+                Self::Overlap { users: args.count(USERS).expect("the key is required") as usize }
+            }
             VerbId::ShortReads => Self::Begin(Ailment::Pieces),
             VerbId::DnsFailure => Self::Begin(Ailment::NoNames),
             VerbId::Run => {

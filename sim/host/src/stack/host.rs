@@ -233,6 +233,9 @@ impl Host {
                 Order::Strike(blow) => self.kernel.strike(id, &blow),
                 Order::Begin(ailment) => self.kernel.begin_ailment(id, ailment, lost.is_some()),
                 Order::ReadOnly => self.begin_read_only(id, effects),
+                Order::Overlap { users } => {
+                    self.agent.iter_mut().for_each(|agent| agent.begin_overlap(id, users))
+                }
                 Order::Hang => {
                     if self.kernel.hang(id) {
                         self.is_hung = true;
@@ -241,6 +244,7 @@ impl Host {
                 }
                 Order::End => {
                     self.end_read_only(id);
+                    self.agent.iter_mut().for_each(|agent| agent.end_overlap(id));
                     self.kernel.end_ailment(id);
                 }
                 Order::Run(command) if lost.is_some() => {
@@ -348,6 +352,7 @@ impl Host {
 
             let mut to_clients = Vec::new();
             self.record_answers();
+            self.kernel.withhold_packets();
             // A reply at a breakpoint leaves with the next input, unless the step loses it.
             let sendable =
                 if self.kernel.net.held_message.is_some() { 0 } else { self.kernel.net.outgoing.len() };

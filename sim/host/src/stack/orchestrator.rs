@@ -7,6 +7,7 @@ mod checks;
 mod exits;
 mod first_error;
 mod forbidden;
+mod races;
 mod setup;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,11 +15,12 @@ use std::sync::Arc;
 
 use firedrill::clients::{parse_reply, request_line};
 use firedrill::orchestrator::{
-    Assertion, Ending, Fragment, InjectedFault, NodeReport, Observation, Orchestrator, Phase, Task,
+    Assertion, ClientCall, Ending, Forked, Fragment, InjectedFault, NodeReport, Observation, Orchestrator,
+    Phase, Task,
 };
 use firedrill::record::BrokenRule;
 use firedrill::scenario::stack::{ASSERTION, COMMAND, Role, SETUP, Section, Stack};
-use firedrill::scenario::{DrillSpec, Expect, Fact, InvariantRow, VerbId};
+use firedrill::scenario::{DrillSpec, Expect, Fact, InvariantRow, Race, VerbId};
 use firedrill::verdict::{Cause, Process, Status};
 use firedrill::{Op, Reply};
 use firedrill_world::{Duration, HostIx, HostState, Instant, RequestId};
@@ -31,6 +33,7 @@ use super::commands::TIMEOUT;
 use super::host::{Host, Instruction, Seen};
 use super::last_words::LastWords;
 use crate::fs::Volumes;
+use crate::interleaving::Interleaving;
 
 type Sim = firedrill_world::Sim<Host>;
 
@@ -70,6 +73,8 @@ pub(crate) struct Orchestration {
     setup: setup::Progress,
     checks: checks::Progress,
     built_in: built_in::Progress,
+    /// That of the last race.
+    interleaving: Interleaving,
     /// When the set-up ended, by the clock of the simulator.
     drill_began: Instant,
     /// Empty until the checks begin.
@@ -133,6 +138,7 @@ impl Orchestration {
             setup: setup::Progress::new(&stack),
             checks: checks::Progress::default(),
             built_in: built_in::Progress::default(),
+            interleaving: Interleaving::default(),
             drill_began: Instant::ZERO,
             faults: Vec::new(),
             questions: BTreeMap::new(),
@@ -352,7 +358,7 @@ impl Orchestration {
             {
                 self.fail_command(SETUP, host, ending)
             }
-            Task::Setup | Task::Bootstrap | Task::Ready | Task::BuiltIn => {}
+            Task::Setup | Task::Bootstrap | Task::Ready | Task::BuiltIn(_) => {}
         }
     }
 
@@ -498,6 +504,18 @@ impl Orchestrator<Host> for Orchestration {
         for host in self.hosts() {
             instruct(sim, host, Instruction::Silence(is_silent));
         }
+    }
+
+    fn begin_race(&mut self, race: Race, sim: &mut Sim) -> bool {
+        self.order_race(race, sim)
+    }
+
+    fn next_client_call(&mut self, sim: &mut Sim) -> Option<ClientCall> {
+        self.take_client_call(sim)
+    }
+
+    fn answer_fork(&mut self, forked: Forked, sim: &mut Sim) {
+        self.tell_fork(forked, sim);
     }
 
     fn advance(&mut self, sim: &mut Sim) -> bool {

@@ -182,6 +182,7 @@ fn take_lock(k: &mut Kernel, lock: Lock, waits: bool) -> SysResult {
     let Some((host, other)) = k.conflicting_lock(&lock).map(|(host, other)| (host, other.holder)) else {
         // It may weaken one that others wait for.
         k.notify_lock_waiters(lock.ino);
+        k.trace_file_use(crate::kernel::FileUse::Lock, lock.ino);
         k.locks.lock(lock);
         return Ok(0);
     };

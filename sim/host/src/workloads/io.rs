@@ -1,18 +1,28 @@
-//! What a built-in client can do. It does one thing at a time, and awaits the result.
+//! What a built-in client can do. It awaits the result of each operation, and [joins](join_all) futures to do several at once.
 
 use std::cell::{RefCell, RefMut};
 use std::collections::BTreeMap;
 use std::future::poll_fn;
+use std::pin::Pin;
 use std::rc::Rc;
-use std::task::Poll;
+use std::task::{Context, Poll, Waker};
 
-use firedrill::orchestrator::{Ending, InjectedFault};
+use firedrill::orchestrator::{ClientCall, Ending, Forked, InjectedFault};
 use firedrill::record::{FailedRequest, Learned};
-use firedrill::scenario::VerbId;
 use firedrill::scenario::stack::BuiltInCheck;
+use firedrill::scenario::{Race, VerbId};
 use firedrill_world::{Duration, Instant};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
 
 use super::http::{Request, Response};
+use crate::interleaving::Interleaving;
+
+/// The most users of one client that work at the same time.
+pub(crate) const USERS_MAX: usize = 8;
+
+/// Counts the operations of a client.
+pub(crate) type OperationId = u64;
 
 /// How the end of an answer is recognised.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -25,6 +35,8 @@ pub(crate) enum Framing {
 #[derive(Debug)]
 pub(crate) struct Outgoing {
     pub(crate) service: String,
+    /// The position of the replica that gets it, unless the seed chooses.
+    pub(crate) replica: Option<usize>,
     pub(crate) port: u16,
     pub(crate) bytes: Vec<u8>,
     pub(crate) framing: Framing,
@@ -91,7 +103,7 @@ pub(crate) enum Completion {
 }
 
 /// Why a check fails.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Failure {
     /// In words that follow the name of the host.
     pub(crate) fact: String,
@@ -100,8 +112,11 @@ pub(crate) struct Failure {
 
 impl Failure {
     pub(super) fn new(request: &str, symptom: &str, fact: String) -> Self {
-        let request =
-            FailedRequest { label: request.to_owned(), symptom: symptom.to_owned(), exchanges: Vec::new() };
+        let request = FailedRequest {
+            label: request.to_owned(),
+            symptom: symptom.to_owned(),
+            ..FailedRequest::default()
+        };
         Self { fact, request }
     }
 
@@ -139,6 +154,31 @@ pub(crate) enum Notice {
     SetupFailed(String),
     Warning(String),
     Judged(Judgement),
+    Raced(RaceVerdict),
+    RaceWarning(String),
+}
+
+/// A race that a step asks for.
+#[derive(Debug)]
+pub(crate) struct RaceOrder {
+    pub(crate) race: Race,
+    pub(crate) interleaving: Interleaving,
+    pub(crate) has_replicas: bool,
+    /// These three are as in a [`CheckOrder`].
+    pub(crate) settles_within: Duration,
+    pub(crate) recovers_within: Duration,
+    pub(crate) is_alone: bool,
+}
+
+/// What has come of a race.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum RaceVerdict {
+    Holds,
+    Fails(Box<Failure>),
+    /// The stack serves the two requests one after the other, for this reason.
+    CannotOverlap(String),
+    /// The visit cannot send them, for this reason.
+    Unplayable(String),
 }
 
 /// A check that is due.
@@ -169,8 +209,13 @@ pub(crate) enum Stage {
 #[derive(Debug, Default)]
 pub(crate) struct Mailbox {
     pub(crate) now: Instant,
-    pub(crate) operation: Option<Operation>,
-    pub(crate) completion: Option<Completion>,
+    pub(crate) operations: Vec<(OperationId, Operation)>,
+    pub(crate) completions: BTreeMap<OperationId, Completion>,
+    last_operation: OperationId,
+    /// Whether a wait has ended in the present poll.
+    has_progressed: bool,
+    pub(crate) call: Option<ClientCall>,
+    pub(crate) forked: Option<Forked>,
     pub(crate) stage: Stage,
     pub(crate) lines: Vec<String>,
     pub(crate) notices: Vec<Notice>,
@@ -182,6 +227,23 @@ pub(crate) struct Mailbox {
     pub(crate) is_drill_over: bool,
     pub(crate) faults: Vec<InjectedFault>,
     pub(crate) check: Option<CheckOrder>,
+    pub(crate) race: Option<RaceOrder>,
+    /// How many users a step has added to the first one.
+    pub(crate) further_users: usize,
+    /// Whether the client is in an experiment, whose requests are no part of the drill's load.
+    pub(super) is_experimenting: bool,
+}
+
+/// A future whose type is hidden, so that different ones can be joined.
+pub(super) type Task<'a, T = ()> = Pin<Box<dyn Future<Output = T> + 'a>>;
+
+/// Runs futures side by side, and polls them in their order.
+pub(super) async fn join_all(mut tasks: Vec<Task<'_>>) {
+    poll_fn(|context| {
+        tasks.retain_mut(|task| task.as_mut().poll(context).is_pending());
+        if tasks.is_empty() { Poll::Ready(()) } else { Poll::Pending }
+    })
+    .await;
 }
 
 #[derive(Clone, Default)]
@@ -192,16 +254,58 @@ impl Io {
         self.0.borrow_mut()
     }
 
-    /// The executor polls after each change of the mailbox, so no waker is needed.
-    async fn until<T>(&self, take: impl Fn(&mut Mailbox) -> Option<T>) -> T {
-        poll_fn(|_| take(&mut self.mailbox()).map_or(Poll::Pending, Poll::Ready)).await
+    /// Runs the function of the client until all its futures wait. The executor calls this after each change of the mailbox, so no
+    /// waker is needed.
+    pub(crate) fn poll(&self, mut function: Pin<&mut dyn Future<Output = ()>>) -> Poll<()> {
+        loop {
+            let result = function.as_mut().poll(&mut Context::from_waker(Waker::noop()));
+
+            // A future that has gone on may have done what an earlier one waits for.
+            let has_progressed = std::mem::take(&mut self.mailbox().has_progressed);
+            if result.is_ready() || !has_progressed {
+                return result;
+            }
+        }
+    }
+
+    pub(super) async fn until<T>(&self, take: impl Fn(&mut Mailbox) -> Option<T>) -> T {
+        let taken = poll_fn(|_| take(&mut self.mailbox()).map_or(Poll::Pending, Poll::Ready)).await;
+        self.mailbox().has_progressed = true;
+        taken
+    }
+
+    fn begin(&self, operation: Operation) -> OperationId {
+        let mut mailbox = self.mailbox();
+        mailbox.last_operation += 1;
+
+        let id = mailbox.last_operation;
+        mailbox.operations.push((id, operation));
+        id
     }
 
     async fn perform(&self, operation: Operation) -> Completion {
-        let earlier = self.mailbox().operation.replace(operation);
-        assert!(earlier.is_none(), "a client does one thing at a time");
+        let id = self.begin(operation);
+        self.until(|mailbox| mailbox.completions.remove(&id)).await
+    }
 
-        self.until(|mailbox| mailbox.completion.take()).await
+    /// Does some work in a copy of the whole run, which is then thrown away. No time passes here meanwhile. `None` if the run has ended
+    /// in that copy.
+    pub(super) async fn in_copy<T: Serialize + DeserializeOwned>(&self, work: Task<'_, T>) -> Option<T> {
+        self.call(ClientCall::Fork);
+
+        match self.until(|mailbox| mailbox.forked.take()).await {
+            Forked::Original(result) => serde_json::from_slice(&result).ok(),
+            Forked::Copy => {
+                let result = serde_json::to_vec(&work.await).expect("a result has only plain data");
+                self.call(ClientCall::ExitCopy(result));
+                std::future::pending().await
+            }
+        }
+    }
+
+    pub(super) fn call(&self, call: ClientCall) {
+        let earlier = self.mailbox().call.replace(call);
+        assert!(earlier.is_none(), "the run takes a call before the client runs again");
     }
 
     /// The clock of the client's host.
@@ -219,9 +323,10 @@ impl Io {
         self.mailbox().is_drill_over
     }
 
-    /// Whether the client is in its drill, rather than in the set-up or a check.
+    /// Whether the client is in its drill, rather than in the set-up, an experiment or a check.
     pub(super) fn is_working(&self) -> bool {
-        self.mailbox().stage == Stage::Working
+        let mailbox = self.mailbox();
+        mailbox.stage == Stage::Working && !mailbox.is_experimenting
     }
 
     /// Prints a line to the timeline.
@@ -261,6 +366,12 @@ impl Io {
 
     pub(super) async fn sleep(&self, time: Duration) {
         self.perform(Operation::Sleep { time, yields_to_end: false }).await;
+    }
+
+    /// Sleeps until `is_done` holds, but no longer than `time`.
+    pub(super) async fn sleep_unless(&self, time: Duration, is_done: impl Fn() -> bool) {
+        let id = self.begin(Operation::Sleep { time, yields_to_end: false });
+        self.until(|mailbox| (mailbox.completions.remove(&id).is_some() || is_done()).then_some(())).await;
     }
 
     /// Sleeps, but not beyond the end of the drill.

@@ -5,6 +5,7 @@
 
 mod audit;
 
+use std::cell::RefCell;
 use std::collections::BTreeMap;
 
 use firedrill::file::Problems;
@@ -14,7 +15,7 @@ use firedrill_world::{Duration, Instant};
 
 use self::audit::Audit;
 use super::http::Response;
-use super::io::{Framing, Io, Judgement, NO_ANSWER, NoAnswer, Notice, Outgoing};
+use super::io::{Framing, Io, Judgement, NO_ANSWER, NoAnswer, Notice, Outgoing, Task, join_all};
 use crate::placeholders::{self, Syntax};
 use crate::workloads::answer::{is_complaint, last_number, line};
 use crate::workloads::exchange::{Around, Exchange, Speaks};
@@ -193,7 +194,7 @@ impl Jobs {
                 if io.is_drill_over() {
                     return;
                 }
-                let is_accepted = self.submit(io, ledger).await.is_ok();
+                let is_accepted = self.submit_for_each_user(io, ledger).await;
                 io.idle(if is_burst && is_accepted { every / 20 } else { every }).await;
             }
 
@@ -203,8 +204,33 @@ impl Jobs {
         }
     }
 
+    /// Submits one job for each user, all at the same time. Returns whether all were accepted.
+    async fn submit_for_each_user(&self, io: &Io, ledger: &mut Vec<Job>) -> bool {
+        let users = 1 + io.mailbox().further_users as u64;
+        let first_id = FIRST_ID + ledger.len() as u64;
+        let jobs = RefCell::new(BTreeMap::new());
+
+        let submit = |id: u64| -> Task<'_> {
+            let jobs = &jobs;
+            Box::pin(async move {
+                let (job, _) = self.submit_job(io, id).await;
+                jobs.borrow_mut().insert(id, job);
+            })
+        };
+        join_all((first_id..first_id + users).map(submit).collect()).await;
+
+        let jobs = jobs.take();
+        ledger.extend(jobs.values());
+        jobs.values().all(|job| job.accepted_at.is_some())
+    }
+
     async fn submit(&self, io: &Io, ledger: &mut Vec<Job>) -> Result<u64, Refusal> {
-        let id = FIRST_ID + ledger.len() as u64;
+        let (job, result) = self.submit_job(io, FIRST_ID + ledger.len() as u64).await;
+        ledger.push(job);
+        result
+    }
+
+    async fn submit_job(&self, io: &Io, id: u64) -> (Job, Result<u64, Refusal>) {
         let sent_at = io.drill_time();
 
         let result = match self.perform(io, &self.submit, id).await {
@@ -217,8 +243,7 @@ impl Jobs {
             Err(why) => format!("job {id} has an unknown outcome: `submit` {}", why.how),
         });
 
-        ledger.push(Job { id, sent_at, accepted_at: result.is_ok().then(|| io.drill_time()) });
-        result
+        (Job { id, sent_at, accepted_at: result.is_ok().then(|| io.drill_time()) }, result)
     }
 
     /// How often each of these jobs was done.
@@ -275,7 +300,8 @@ impl Jobs {
 
         let timeout = self.client.patience;
         let label = io.is_working().then(|| SUBMIT.to_owned());
-        let outgoing = Outgoing { service: service.clone(), port, bytes, framing, timeout, label };
+        let outgoing =
+            Outgoing { service: service.clone(), replica: None, port, bytes, framing, timeout, label };
         let answer = io.send(outgoing).await.map_err(Refusal::unanswered)?;
         understand(&answer, framing)
     }

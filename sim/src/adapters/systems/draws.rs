@@ -190,7 +190,11 @@ impl<S: Driver> RandomDrills<S> {
         let is_procedure =
             |firing: &crate::model::record::Firing| drill.steps[firing.step.0].action.procedure().is_some();
         let has_performed = acted.iter().any(is_procedure);
-        if !has_struck && !has_performed && has_run_through {
+        // A race brings its own work, and says itself why it was not tried.
+        let is_race = drill.purpose.as_ref().is_some_and(|purpose| purpose.verb == VerbId::Race);
+        if is_race {
+            record.work = None;
+        } else if !has_struck && !has_performed && has_run_through {
             record.basis.miss_faults();
         } else if let Some(work) = record.work
             && (has_struck || !has_performed)
@@ -226,6 +230,9 @@ impl<S: Driver> RandomDrills<S> {
             };
             let judged = || record.services.iter().filter(is_judged);
             let point_of = |firing: &crate::model::record::Firing| {
+                if is_race {
+                    return purpose.races.get(firing.step.0).copied();
+                }
                 let breakpoint = Breakpoint::of_step(&drill.steps[firing.step.0])?;
                 purpose.points.iter().find(|(aimed, _)| aimed == breakpoint).map(|(_, position)| *position)
             };
@@ -238,7 +245,8 @@ impl<S: Driver> RandomDrills<S> {
                 has_struck,
                 points: acted.iter().filter_map(point_of).collect(),
                 has_given_up,
-                has_met_service: own.is_none_or(|service| service.is_met),
+                has_met_service: is_race || own.is_none_or(|service| service.is_met),
+                is_of_concurrency: purpose.verb.needs_built_in_client(),
                 is_unasked: is_unasked(drill, purpose, &record),
                 has_ended_early: has_ended_early(drill, purpose, &record),
                 failed_requests: judged().map(|service| service.failed).sum(),

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::analysis::backend::ChangedFiles;
 use crate::model::ordering::{Gather, OrderByKey};
 use crate::model::outcome::{self, Failure};
-use crate::model::record::{ClientWork, Detail, Record, ShownExchange, identity};
+use crate::model::record::{ClientWork, Detail, Record, ShownExchange, ShownRace, identity};
 use crate::model::scenario::{FaultSet, KnownFailure};
 
 /// All seeds that failed for one reason.
@@ -116,6 +116,9 @@ pub struct Found {
     /// The requests and answers that show the failure of a visit.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) exchanges: Vec<ShownExchange>,
+    /// The interleaving that shows a race.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) race: Option<ShownRace>,
     /// Where the code of a test has panicked.
     #[serde(skip)]
     pub(crate) panic_place: Option<String>,
@@ -134,6 +137,7 @@ impl Found {
                 nodes: broken.nodes.clone(),
                 at_us: broken.at_us,
                 exchanges: broken.exchanges().to_vec(),
+                race: broken.race().cloned(),
                 panic_place: if let Detail::Panic { place } = &broken.detail {
                     Some(place.clone())
                 } else {

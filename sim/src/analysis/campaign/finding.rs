@@ -155,7 +155,7 @@ impl Draft {
 
     pub(crate) fn set_facts(
         &mut self,
-        Found { fact, contradiction, invariant, source, at_us, nodes, meets_work, exchanges, .. }: Found,
+        Found { fact, contradiction, invariant, source, at_us, nodes, meets_work, exchanges, race, .. }: Found,
     ) {
         self.found = Found {
             fact,
@@ -166,6 +166,7 @@ impl Draft {
             nodes,
             meets_work,
             exchanges,
+            race,
             ..self.found.clone()
         };
     }

@@ -123,6 +123,7 @@ impl Example {
 #[serde(rename_all = "snake_case")]
 enum Doubt {
     NoEffect,
+    NoOverlap,
     NoWork,
     NotChecked,
     IdleService,
@@ -137,6 +138,10 @@ impl Doubt {
     fn of(tested: &Tested) -> Option<Self> {
         if tested.failure.is_some() && tested.void.is_none() {
             return Some(Self::OtherFailure);
+        }
+
+        if tested.attempt.as_ref().is_some_and(|attempt| attempt.is_of_concurrency && !attempt.has_struck) {
+            return Some(Self::NoOverlap);
         }
 
         // A waiver lets the campaign pass. It does not turn a drill that tested nothing into one that was survived.
@@ -162,6 +167,7 @@ impl Doubt {
     fn describe(self, cell: &Cell) -> String {
         let text = match self {
             Self::NoEffect => "the fault had no effect",
+            Self::NoOverlap => "no two requests overlapped, as the warnings about `race` explain",
             Self::OtherFailure => "its drill failed, but not because of that fault",
             Self::NoWork => "the fault met no work of a client",
             Self::NotChecked => "a check did not run",

@@ -88,6 +88,8 @@ pub(crate) struct Attempt {
     pub(crate) power_loss_cell: Option<usize>,
     /// Whether the cell is that of a procedure, whose drills may also have faults.
     pub(crate) is_procedure: bool,
+    /// Whether the situation has concurrent requests in place of a fault.
+    pub(crate) is_of_concurrency: bool,
     /// Whether the fault of the situation had an effect.
     pub(crate) has_struck: bool,
     /// The positions of the points at which it had one.

@@ -13,7 +13,7 @@ use crate::adapters::interface::Backend;
 use crate::analysis::campaign::{Failed, Found, GOALS_FROM_SEEDS, Gap, KeptDrill, Report, Terms, untested};
 use crate::model::exit::Exit;
 use crate::model::record::basis::FAULTS;
-use crate::model::record::{Conclusion, ShownExchange, identity};
+use crate::model::record::{Conclusion, ShownExchange, ShownRace, identity};
 use crate::model::seeds::Shard;
 use crate::model::text::say::{self, Fact, count, moment};
 use crate::model::verdict::Evidence;
@@ -360,6 +360,7 @@ impl<'a> CampaignResult<'a> {
             ),
         ]);
         details.splice(..0, ShownExchange::facts(&found.exchanges));
+        details.splice(..0, found.race.iter().flat_map(ShownRace::facts));
         details.retain(|(_, value)| !value.is_empty());
         details.extend(file.clone().map(|file| ("kept as", file)));
         let message =

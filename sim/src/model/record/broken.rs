@@ -8,6 +8,7 @@ use firedrill_world::{HostIx, Instant};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::failed_request::{FailedRequest, ShownExchange};
+use super::shown_race::ShownRace;
 use crate::model::clients::{Anomaly, OperationId};
 use crate::model::scenario::stack::{ASSERTION, CHECK};
 use crate::model::scenario::{DrillSpec, InvariantRow};
@@ -133,6 +134,11 @@ impl BrokenRule {
     /// The requests and answers that show it.
     pub(crate) fn exchanges(&self) -> &[ShownExchange] {
         self.request().map_or(&[], |request| &request.exchanges)
+    }
+
+    /// The interleaving that shows it, if it is a race.
+    pub(crate) fn race(&self) -> Option<&ShownRace> {
+        self.request()?.race.as_ref()
     }
 
     fn message(&self) -> &str {

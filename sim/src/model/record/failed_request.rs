@@ -2,6 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::shown_race::ShownRace;
 use crate::model::text::say::{Fact, shortened};
 use crate::model::text::{Secrets, inert};
 
@@ -17,6 +18,9 @@ pub struct FailedRequest {
     pub symptom: String,
     /// The writes and the read that were compared, in their order.
     pub exchanges: Vec<ShownExchange>,
+    /// The interleaving, if the failure is a race.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub race: Option<ShownRace>,
 }
 
 /// What a request is to a failure.
@@ -69,6 +73,9 @@ impl FailedRequest {
         for ShownExchange { request, answer, focus, .. } in &mut self.exchanges {
             shorten(request, "");
             shorten(answer, &std::mem::take(focus));
+        }
+        for text in self.race.iter_mut().flat_map(ShownRace::texts_mut) {
+            shorten(text, "");
         }
         self
     }

@@ -78,6 +78,9 @@ pub struct LearnedRequest {
     pub carried: Vec<String>,
     /// For a write, the numbers of the reads that show its effect.
     pub shown_by: Vec<usize>,
+    /// The numbers of the earlier requests without which it cannot be sent, as it takes their values or names their objects.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub needs: Vec<usize>,
     /// The short numbers that it takes from earlier answers.
     #[serde(default)]
     pub taken: Vec<TakenId>,
@@ -201,9 +204,6 @@ impl Learned {
             lines.push(
                 "whatever a page shows beside its title and the visit's names, such as amounts".to_owned(),
             );
-        }
-        if self.requests.iter().any(|request| request.is_write) {
-            lines.push("races between requests, as visits are played one after the other".to_owned());
         }
         lines.iter().map(|line| inert::line(line)).collect()
     }

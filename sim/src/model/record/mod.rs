@@ -19,6 +19,7 @@ mod property;
 mod released;
 mod run;
 mod service;
+mod shown_race;
 pub mod trace;
 pub(crate) mod trail;
 
@@ -28,7 +29,6 @@ pub use self::conclusion::{Conclusion, FailureKind};
 pub(crate) use self::event::{Call, InFlight};
 pub use self::event::{Event, EventKind, KernelNote, NoteKind};
 pub use self::expectation::{Expectation, ExpectationState};
-#[doc(hidden)]
 pub use self::failed_request::{ExchangeRole, FailedRequest, ShownExchange};
 #[doc(hidden)]
 pub use self::learned::{Learned, LearnedRequest, TakenId, WriteFault};
@@ -37,4 +37,6 @@ pub use self::released::{entries, results};
 pub use self::run::{Beliefs, Change, Firing, NominalCost, Record};
 pub(crate) use self::run::{ProcessExit, mask_events};
 pub(crate) use self::service::{CallerSpan, FirstStart, ServiceWork, UsualRequest};
+#[doc(hidden)]
+pub use self::shown_race::{RaceResult, RaceStep, ShownRace, Side};
 pub use self::trail::Mark;

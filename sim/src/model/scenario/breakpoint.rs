@@ -318,7 +318,8 @@ impl CallFilter {
 }
 
 /// The last two parts of a path, with `*` for each number or id.
-pub(crate) fn file_kind(path: &str) -> String {
+#[doc(hidden)]
+pub fn file_kind(path: &str) -> String {
     let tail = path.rmatch_indices('/').nth(1).map_or(path, |(slash, _)| &path[slash + 1..]);
 
     let mut kind = String::new();

@@ -25,7 +25,7 @@ const KEYS: &[Key] = &[
     key(
         "faults",
         Kind::TEXTS,
-        "The faults to inject: \"network\", \"power\", \"process\", \"disk\", \"clock\" or individual verbs. \
+        "The faults to inject: \"network\", \"power\", \"process\", \"disk\", \"clock\", \"race\" or individual verbs. \
          [\"-clock\"] means all except clock faults.",
     ),
     key("targets", Kind::HOSTS, "The hosts or services to inject faults into [default: all]."),

@@ -27,6 +27,7 @@ mod known;
 mod model;
 mod net;
 mod on_turmoil;
+mod race;
 mod read;
 mod resumes;
 mod scene;
@@ -49,10 +50,12 @@ use std::path::Path;
 pub use action::Action;
 pub use args::{Args, Target, Value};
 pub use belief::{Belief, Sort};
+pub(crate) use breakpoint::CallFilter;
+#[doc(hidden)]
+pub use breakpoint::file_kind;
 #[doc(hidden)]
 pub use breakpoint::{BREAKPOINT, Operation, RequestKind};
 pub use breakpoint::{Breakpoint, Trigger};
-pub(crate) use breakpoint::{CallFilter, file_kind};
 pub(crate) use breakpoint::{LOG, earliest_with_breakpoints};
 pub use claim::{CLAIM, Claim, Wanted, claim};
 pub use clients::{CLIENTS, ClientLoad};
@@ -80,6 +83,8 @@ pub(crate) use hosts::made_up;
 pub(crate) use known::KnownFailure;
 pub use model::{Campaign, Expect, Fact, Host, Moment, Pattern, Start, Step, StepIx, Subject, Window};
 pub use net::{NET, net, write_net};
+#[doc(hidden)]
+pub use race::{NamedRequest, Race, USERS};
 pub use read::TOP;
 #[doc(hidden)]
 pub use read::top;

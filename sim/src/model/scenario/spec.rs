@@ -111,6 +111,8 @@ pub(crate) struct Purpose {
     pub(crate) calls: Vec<ServiceCall>,
     /// The breakpoint of each strike, with the position of its point among those of the cell.
     pub(crate) points: Vec<(Breakpoint, usize)>,
+    /// For each step of a drill of races, the position of its pair of requests among those of the cell.
+    pub(crate) races: Vec<usize>,
 }
 
 /// The pair of faults that a random drill tries. Files do not record it.

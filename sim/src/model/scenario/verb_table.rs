@@ -12,11 +12,12 @@ pub(crate) enum FaultKind {
     Disk,
     Clock,
     Failover,
+    Race,
 }
 
 impl FaultKind {
-    pub(crate) const ALL: [Self; 6] =
-        [Self::Network, Self::Power, Self::Process, Self::Disk, Self::Clock, Self::Failover];
+    pub(crate) const ALL: [Self; 7] =
+        [Self::Network, Self::Power, Self::Process, Self::Disk, Self::Clock, Self::Failover, Self::Race];
 
     pub(crate) const fn name(self) -> &'static str {
         match self {
@@ -26,6 +27,7 @@ impl FaultKind {
             Self::Disk => "disk",
             Self::Clock => "clock",
             Self::Failover => "failover",
+            Self::Race => "race",
         }
     }
 }
@@ -80,6 +82,8 @@ pub(crate) enum Consent {
     ReplayedMessages,
     /// It is for scripts and controls of programs.
     Scripted,
+    /// The stack has a built-in client, whose requests it needs.
+    BuiltInClient,
 }
 
 /// One row of the table.
@@ -141,6 +145,12 @@ const DAMAGE: Properties = Properties {
 const CLOCK: Properties = Properties { kind: Some(FaultKind::Clock), ending: Ending::Lifted, ..OTHER };
 const FAILOVER: Properties =
     Properties { kind: Some(FaultKind::Failover), consent: Consent::FailsOver, ..OTHER };
+const RACE: Properties = Properties {
+    kind: Some(FaultKind::Race),
+    victim: Victim::Work,
+    consent: Consent::BuiltInClient,
+    ..OTHER
+};
 
 /// Defines [`VerbId`] from rows of a variant, its name and its properties.
 macro_rules! table {
@@ -217,6 +227,8 @@ table! {
     ClockFreeze "clock_freeze" => CLOCK,
     Failover "failover" => Properties { endangers_data: true, cuts_power: true, ..FAILOVER },
     ReadOnly "read_only" => Properties { ending: Ending::Lifted, ..FAILOVER },
+    Race "race" => RACE,
+    Overlap "overlap" => Properties { ending: Ending::Lifted, ..RACE },
     Hang "hang" => Properties { consent: Consent::Scripted, ..OTHER },
     Run "run" => Properties { consent: Consent::Scripted, ..OTHER },
     AddNode "add_node" => NO_FAULT,
@@ -253,6 +265,11 @@ impl VerbId {
     /// Whether random drills use it only with `failover = true`.
     pub(crate) const fn is_opt_in(self) -> bool {
         matches!(self.properties().consent, Consent::FailsOver)
+    }
+
+    /// Whether it acts through the built-in clients, and so names no host.
+    pub(crate) const fn needs_built_in_client(self) -> bool {
+        matches!(self.properties().consent, Consent::BuiltInClient)
     }
 
     /// Whether it harms a process or its machine. Clients and spared hosts get only the other faults.

@@ -34,7 +34,7 @@ function failureCard({ failed, headline, needs }, index) {
   const path = `${folder}/${found.name}.toml`;
   const size = ([before, after], thing) => many(before, thing) + (after < before ? ` shrunk to ${after}` : "");
   const guard = report.sabotage ? ` --sabotage ${report.sabotage}` : "";
-  return make("section", { class: "broken" }, name, exchangeList(found.exchanges), statement(headline), needs ? make("p", {}, `Needs: ${needs}`) : null,
+  return make("section", { class: "broken" }, name, exchangeList(found.exchanges), statement(headline), raceTable(found.race), needs ? make("p", {}, `Needs: ${needs}`) : null,
     failed.identity ? make("p", {}, make("small", {}, failed.identity)) : null,
     make("small", {}, `at ${moment(found.at_us)} of seed ${found.seed} · ${size(found.steps, "step")}, ${size(found.hosts, "host")} · ${found.source ? `${found.source} · ` : ""}seeds ${seeds}`),
     files, make("details", {}, make("summary", {}, found.cut_short ? "The drill (shrinking did not finish)" : "The shrunk drill"), make("pre", {}, found.scenario)),

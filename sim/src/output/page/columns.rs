@@ -11,9 +11,9 @@ use crate::analysis::backend::RunSummary;
 use crate::model::ordering::Gather;
 use crate::model::outcome::Violation;
 use crate::model::record::BrokenRule;
-use crate::model::record::ShownExchange;
 use crate::model::record::legend::Shown;
 use crate::model::record::trace::{Band, Chart as Numbers, Fate, Message, Span, Trace};
+use crate::model::record::{ShownExchange, ShownRace};
 
 /// Numbers for the strips of traffic, on all lanes together.
 const STRIPS_MAX: usize = 24_000;
@@ -37,6 +37,8 @@ pub(super) struct Data<'a> {
     headline: Option<String>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     exchanges: Vec<ShownExchange>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    race: Option<ShownRace>,
     /// What the numbers of `marks` and `beliefs` stand for.
     texts: Vec<String>,
     /// Where frames are complete; everywhere when empty.
@@ -206,6 +208,7 @@ impl<'a> Data<'a> {
             violation: run.violation.as_ref().map(Violation::from),
             headline: run.violation.as_ref().map(BrokenRule::headline),
             exchanges: run.violation.iter().flat_map(BrokenRule::exchanges).cloned().collect(),
+            race: run.violation.iter().find_map(|violation| violation.race()).cloned(),
             texts: texts.all,
             complete: &thinned.windows,
             left_out: LeftOut { messages: thinned.messages - trace.messages.len(), marks: thinned.marks },

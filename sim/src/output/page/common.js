@@ -65,6 +65,19 @@ function exchangeList(exchanges) {
   return make("dl", { class: "exchanges" }, exchanges.flatMap(rows));
 }
 
+/** The two requests of a race side by side, and its result beside those of the serial orders. */
+function raceTable(race) {
+  if (!race) return null;
+
+  const sides = ["A", "B"];
+  const heading = make("tr", {}, sides.map((side, index) => make("th", {}, `${side}: ${race.requests[index]}`)));
+  const cell = (step) => make("td", { class: step.is_stale && "stale" }, step.text, step.is_stale ? make("strong", {}, " ← goes stale") : null);
+  const row = (step) => make("tr", {}, sides.map((side) => (side === step.side ? cell(step) : make("td"))));
+  const results = race.results.flatMap(({ order, outcome }) => [make("dt", {}, order), make("dd", {}, outcome)]);
+
+  return make("div", {}, make("table", { class: "race" }, heading, race.steps.map(row)), make("dl", { class: "exchanges" }, results));
+}
+
 /** A failure: the first clause of its headline as a heading, and the circumstances below it. */
 function statement(headline) {
   // A semicolon in a quoted command or message does not end the clause.

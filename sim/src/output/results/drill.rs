@@ -10,7 +10,7 @@ use super::{Case, Finding, Level, Place, Results, Rule, Verdict, from_root};
 use crate::analysis::backend::StepText;
 use crate::model::exit::Exit;
 use crate::model::file::{Report, SourceFile, Span};
-use crate::model::record::{BrokenRule, Expectation, ShownExchange};
+use crate::model::record::{BrokenRule, Expectation, ShownExchange, ShownRace};
 use crate::model::text::say::{Fact, counted, seconds};
 
 /// A drill that ran, and what its findings are made of.
@@ -75,6 +75,7 @@ impl JudgedDrill<'_> {
         // Of a rule of somebody else's system there is no page.
         let source = (!source.is_empty()).then(|| ("source", (*source).to_owned()));
         let mut details = ShownExchange::facts(violation.exchanges());
+        details.extend(violation.race().into_iter().flat_map(ShownRace::facts));
         details.push(("invariant", (*invariant).to_owned()));
         details.extend(source);
         details.extend([

@@ -4,6 +4,7 @@ pub(crate) mod diagnostic;
 mod lanes;
 mod line;
 pub(crate) mod processes;
+pub(crate) mod race;
 pub mod setting;
 pub mod style;
 pub mod timeline;

@@ -47,6 +47,7 @@ mod inside;
 mod levers;
 mod lost_replies;
 mod programs;
+mod races;
 mod record;
 mod requests;
 mod restarts;
@@ -130,6 +131,7 @@ pub(super) struct Simulated<'s, S: System> {
     lost_replies: lost_replies::LostReplies,
     fault_log: fault_log::FaultLog,
     resumption: resumption::Resumption,
+    races: races::Races,
     /// The step whose [long silence](silence) is in effect.
     silence: Option<StepIx>,
     calls: Calls,
@@ -275,6 +277,7 @@ impl<'s, S: System> Simulated<'s, S> {
             lost_replies: lost_replies::LostReplies::default(),
             fault_log: fault_log::FaultLog::default(),
             resumption: resumption::Resumption::default(),
+            races: races::Races::default(),
             silence: None,
             calls,
             made: Vec::new(),
@@ -373,6 +376,7 @@ impl<'s, S: System> Simulated<'s, S> {
     /// Takes note, and breaks when the run is over.
     fn goes_on(&mut self) -> Run {
         self.take_note();
+        self.serve_client_calls();
         self.is_stopped |= self.stop.is_due_at_turn(self.watch.inputs);
         progress::tell(self.watch.inputs, || self.describe_progress());
         let is_over = self.is_stopped

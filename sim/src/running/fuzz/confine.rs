@@ -33,7 +33,9 @@ pub(crate) fn confine(drill: &mut DrillSpec, tuning: &FuzzOptions, words: &Diale
         } else if matches!(verb, VerbId::Kill | VerbId::Crash) {
             down.extend(named);
         }
-        if verb.is_fault() && !ends_a_fault {
+        if verb.needs_built_in_client() {
+            kept[ix] = tuning.draws(verb);
+        } else if verb.is_fault() && !ends_a_fault {
             kept[ix] = tuning.draws(verb) && retarget(step, tuning, drill.stack.as_ref(), shift).is_some();
             kept[ix] &= step.action.objection(hosts).is_none();
             faults.extend(kept[ix].then_some(ix));

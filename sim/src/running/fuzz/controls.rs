@@ -14,6 +14,7 @@ use super::draw::at;
 use super::draw::millis;
 use super::rota::{CellPlan, Group, Rota};
 use super::settings::clients;
+use super::situations::Course;
 use super::stack::{bring_back, offered};
 use super::survey::{OBSERVED_MAX, Phase};
 use crate::model::file::Table;
@@ -71,6 +72,11 @@ impl<'a> Rota<'a> {
             let holders = groups.iter().filter(|group| self.holds_data(group, &groups));
             let losses: Vec<Control> = holders.map(|group| group.control(Harm::DataLoss)).collect();
             return if losses.is_empty() { Vec::new() } else { vec![losses] };
+        }
+
+        // A race is compared with its own serial orders, so it depends on no other check.
+        if let Course::Race(_) = cell.course() {
+            return Vec::new();
         }
 
         let Some(own) = groups.iter().find(|group| group.name == cell.service) else { return Vec::new() };

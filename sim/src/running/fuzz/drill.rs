@@ -68,7 +68,9 @@ pub(crate) fn drawn(
     let is_of_test = survey.is_some_and(Survey::is_of_test);
     if words.capabilities.programs && !is_of_test {
         generator::add_steps(&mut scenario, words, tuning, survey);
-        if let Some(survey) = survey {
+        // A race leaves nothing to resume from.
+        let is_race = scenario.purpose.as_ref().is_some_and(|purpose| purpose.verb == VerbId::Race);
+        if let Some(survey) = survey.filter(|_| !is_race) {
             scenario.resumes = survey.resumes(&scenario);
         }
     } else if survey.is_some() {

@@ -13,6 +13,7 @@ use super::draw::{Draw, GONE_AFTER, calm_ms, in_order, millis};
 use super::episode::{Episode, MILLISECOND, merge};
 use super::planner::Planner;
 use super::procedures::{self, Company, Runbook};
+use super::races::time_limit_of_races;
 use super::rota::{CellPlan, Rota};
 use super::schedule::{DrillKind, Priority, Schedule, Turn};
 use super::settings::HostSettings;
@@ -67,6 +68,10 @@ pub(super) fn add_steps(
         DrillKind::RareCall => generator.at_rare_call(drill, &cells, number),
         DrillKind::Pair | DrillKind::Mixed => generator.mixed(drill, &cells, None),
     }
+
+    if matches!(kind, DrillKind::Pair | DrillKind::Mixed) {
+        generator.sometimes_overlap(drill, &cells, number);
+    }
 }
 
 impl<'a> Generator<'a> {
@@ -77,6 +82,10 @@ impl<'a> Generator<'a> {
     fn of_cell(self, drill: &mut DrillSpec, cells: &[CellPlan], cell: &CellPlan, number: u64) {
         if let Some(procedure) = &cell.procedure {
             return self.of_procedure(drill, cells, cell, procedure, Company::of_turn(number));
+        }
+
+        if cell.course().is_concurrency() {
+            return self.of_concurrency(drill, cell, number);
         }
 
         let strikes = if let Some(aged) = aged_turn(cell, self.seen, number) {
@@ -90,6 +99,40 @@ impl<'a> Generator<'a> {
 
         drill.purpose = Some(Purpose { points: strikes.points, ..cell.purpose(self.rota(drill).backend()) });
         self.add_episodes(drill, strikes.episodes);
+    }
+
+    fn of_concurrency(self, drill: &mut DrillSpec, cell: &CellPlan, number: u64) {
+        let rota = self.rota(drill);
+        let purpose = cell.purpose(Backend::Programs);
+
+        if cell.course() == Course::Overlap {
+            drill.steps = Vec::from_iter(rota.overlap_step(users_in_turn(number)));
+            drill.purpose = Some(purpose);
+        } else {
+            let (steps, races) = rota.plan_races(cell, number);
+            drill.time_limit = time_limit_of_races(drill);
+            drill.steps = steps;
+            drill.purpose = Some(Purpose { races, ..purpose });
+        }
+    }
+
+    /// Lets several users work in every other drill that mixes faults. The rest stay serial, since a step can wait for the calls of a
+    /// request only while that request is the only one in flight.
+    fn sometimes_overlap(self, drill: &mut DrillSpec, cells: &[CellPlan], number: u64) {
+        let is_allowed = cells.iter().any(|cell| cell.course() == Course::Overlap);
+        let has_turn = number.is_multiple_of(2) || drill.steps.is_empty();
+        if !is_allowed || !has_turn {
+            return;
+        }
+
+        let overlap = self.rota(drill).overlap_step(users_in_turn(number / 2));
+        let Some(overlap) = overlap else { return };
+        for step in &mut drill.steps {
+            if let Start::AfterStep(before, _) = &mut step.start {
+                before.0 += 1;
+            }
+        }
+        drill.steps.insert(0, overlap);
     }
 
     fn in_slots(self, drill: &mut DrillSpec, cell: &CellPlan, number: u64) -> Strikes {
@@ -287,6 +330,11 @@ impl<'a> Generator<'a> {
             share_boot(drill, usual).min(drill.time_limit * 9 / 10)
         }
     }
+}
+
+/// Two users and three take turns.
+const fn users_in_turn(number: u64) -> u64 {
+    2 + number % 2
 }
 
 /// Lets a drill be the run of an aged system up to a rare call, and end soon after its steps.

@@ -39,6 +39,7 @@ mod planner;
 mod points;
 mod possible;
 mod procedures;
+mod races;
 mod recovery;
 mod rota;
 mod schedule;

@@ -10,7 +10,11 @@ use crate::model::scenario::{Dialect, DrillSpec, Verb, VerbId};
 /// The faults of random drills with the hosts of `like`, whatever its `faults` in `[fuzz]` selects.
 pub(crate) fn possible_faults(words: &Dialect, like: Option<&DrillSpec>) -> Vec<FaultVerb> {
     let is_for_programs = |verb: &Verb| {
+        let has_built_in_client =
+            like.and_then(|like| like.stack.as_ref()).is_some_and(|stack| !stack.built_in.is_empty());
+
         verb.id() == VerbId::Restart
+            || verb.id().needs_built_in_client() && has_built_in_client
             || like.is_some_and(|like| survives(like, verb.name) || like.is_stack() && verb.id().is_opt_in())
     };
 

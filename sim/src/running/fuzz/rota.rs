@@ -17,7 +17,7 @@ use crate::model::ordering::OrderByKey;
 use crate::model::record::FirstStart;
 use crate::model::scenario::stack::{Procedure, Section, Service};
 use crate::model::scenario::{
-    Dialect, DrillSpec, Facility, FuzzOptions, Operation, Purpose, ServiceCall, VERBS, Verb, VerbId,
+    Dialect, DrillSpec, Facility, FuzzOptions, Operation, Purpose, Race, ServiceCall, VERBS, Verb, VerbId,
 };
 
 /// A file with a shorter `time_limit` has its long faults shortened.
@@ -98,6 +98,7 @@ impl CellPlan {
             ends_with_clients: backend.test().is_some(),
             calls: self.calls.clone(),
             points: Vec::new(),
+            races: Vec::new(),
         }
     }
 }
@@ -131,8 +132,9 @@ impl<'a> Rota<'a> {
             .iter()
             .flat_map(|situation| groups.iter().filter_map(move |group| self.cell(situation, group)));
         let procedures = self.like.stack.iter().flat_map(|stack| &stack.procedures);
+        let of_procedures = procedures.filter_map(|procedure| self.cell_of_procedure(procedure));
 
-        of_situations.chain(procedures.filter_map(|procedure| self.cell_of_procedure(procedure))).collect()
+        of_situations.chain(self.cells_of_concurrency(&groups)).chain(of_procedures).collect()
     }
 
     fn cell_of_procedure(self, procedure: &Procedure) -> Option<CellPlan> {
@@ -171,7 +173,8 @@ impl<'a> Rota<'a> {
             .map_or(0, |survey| survey.rare_points.len());
         let has_dependency = cells.iter().any(|cell| cell.is_of_dependency);
         let is_replicated = cells.iter().any(|cell| cell.hosts.len() > 1);
-        let rest = Rest::new(self.backend(), cells.len(), has_dependency, is_replicated, rare_points);
+        let of_faults = cells.iter().filter(|cell| !cell.course().is_concurrency()).count();
+        let rest = Rest::new(self.backend(), of_faults, has_dependency, is_replicated, rare_points);
         let schedule = Schedule::new(&turns, rest);
         (cells, schedule)
     }
@@ -405,7 +408,9 @@ impl<'a> Rota<'a> {
         let Some(survey) = self.survey.filter(|_| cell.points > 0) else { return Vec::new() };
 
         let concern = cell.concern;
-        let mut names: Vec<String> = if concern == Concern::RareCalls {
+        let mut names: Vec<String> = if cell.course().is_concurrency() {
+            self.races(cell.course()).iter().map(Race::describe).collect()
+        } else if concern == Concern::RareCalls {
             survey.rare_points_of(&cell.hosts).iter().map(|point| point.describe(self.like)).collect()
         } else {
             let stack = self.like.stack.as_ref();

@@ -7,8 +7,10 @@
 use super::draw::Draw;
 use crate::model::scenario::{Action, Value, VerbId};
 
+mod concurrency;
 mod rank;
 
+pub(super) use self::concurrency::{CONCURRENCY, Pairing};
 pub(super) use self::rank::rank_when_aged;
 
 /// One kind of trouble, which a drill causes several times.
@@ -175,11 +177,19 @@ pub(super) enum Course {
     LoseOthers,
     /// No fault, but a [procedure](super::procedures) of the file.
     Procedure,
+    /// No fault, but [two requests](super::races) of the recorded visit at the same time.
+    Race(Pairing),
+    /// No fault, but several users of the built-in clients at the same time.
+    Overlap,
 }
 
 impl Course {
     pub(super) const fn loses_members(self) -> bool {
         matches!(self, Self::LoseBusiest | Self::LoseOthers)
+    }
+
+    pub(super) const fn is_concurrency(self) -> bool {
+        matches!(self, Self::Race(_) | Self::Overlap)
     }
 
     /// Whether a power loss follows the fault, to show what that did.
@@ -190,6 +200,7 @@ impl Course {
     /// Whether commands and other faults may come in the same drill.
     pub(super) const fn mixes(self) -> bool {
         !self.loses_members()
+            && !self.is_concurrency()
             && !matches!(
                 self,
                 Self::WithoutLoad | Self::FirstStart | Self::Silence | Self::Aged | Self::Procedure
@@ -576,7 +587,8 @@ pub(super) const SITUATIONS: &[Situation] = &[
 
 /// One line on the situation of this name. `None` for a name that only another version has.
 pub(crate) fn describe_situation(name: &str) -> Option<&'static str> {
-    SITUATIONS.iter().find(|situation| situation.name == name).map(|situation| situation.about)
+    let mut all = SITUATIONS.iter().chain(CONCURRENCY);
+    all.find(|situation| situation.name == name).map(|situation| situation.about)
 }
 
 /// From minutes, as after a late NTP correction, to a day.

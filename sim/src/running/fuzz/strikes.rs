@@ -81,7 +81,9 @@ impl<'a> Planner<'a> {
                 Course::WithoutLoad => self.without_load(&mut episode, cell, slot),
                 Course::Silence => self.silence(&mut episode, cell, slot),
                 Course::LoseBusiest | Course::LoseOthers => self.lose_members(&mut episode, cell, slot),
-                Course::Aged | Course::Procedure => unreachable!("such a drill has no slots"),
+                Course::Aged | Course::Procedure | Course::Race(_) | Course::Overlap => {
+                    unreachable!("such a drill has no slots")
+                }
             }
             strikes.episodes.extend(self.perhaps_split_writes(cell, slot));
             strikes.add(episode, slot.mark.position);

@@ -2,7 +2,7 @@
 //!
 //! Absent: any knowledge of a server. A point is known by its operation and by the shape of its path, port or line.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use super::backend::TestRules;
 use super::draw::at;
 use super::stack::offered;
 use crate::model::ordering::OrderByKey;
-use crate::model::record::{Call, CallerSpan, Event, EventKind, Record, ServiceWork, UsualRequest};
+use crate::model::record::{Call, CallerSpan, Event, EventKind, Learned, Record, ServiceWork, UsualRequest};
 use crate::model::scenario::stack::Service;
 use crate::model::scenario::{
     Action, Breakpoint, Dialect, DrillSpec, Facility, Operation, RESUMES, Resumes, STAYS_UP, Target, VerbId,
@@ -128,6 +128,10 @@ pub struct Survey {
     pub(super) services: Vec<ServiceWork>,
     /// What its services have answered.
     pub(super) usual_requests: Vec<UsualRequest>,
+    /// How the recorded visit is played, if there is one.
+    pub(super) learned: Option<Box<Learned>>,
+    /// The hosts that services call for each request of that visit, by its label.
+    pub(super) callees: BTreeMap<String, BTreeSet<usize>>,
     /// Whether built-in clients or a driver made requests.
     pub(super) has_history: bool,
     /// When the programs had started, and how long it ran without a fault.

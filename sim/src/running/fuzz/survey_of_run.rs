@@ -1,6 +1,6 @@
 //! Turns the record of a run without faults into a [survey](super::survey).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use firedrill_world::{HostIx, micros};
 
@@ -67,6 +67,8 @@ impl Survey {
             short_activities,
             services: record.services.clone(),
             usual_requests: record.usual_requests.clone(),
+            learned: record.basis.learned.clone(),
+            callees: callees_by_request(&record.calls),
             has_history: !record.history.entries.is_empty(),
             booted_us,
             limit_us,
@@ -74,6 +76,16 @@ impl Survey {
             ..Self::default()
         }
     }
+}
+
+fn callees_by_request(calls: &[Call]) -> BTreeMap<String, BTreeSet<usize>> {
+    let mut callees: BTreeMap<String, BTreeSet<usize>> = BTreeMap::new();
+    for call in calls.iter().filter(|call| call.operation == Operation::Request) {
+        if let (Some(request), Some((callee, _))) = (&call.during, &call.exchange) {
+            callees.entry(request.label.clone()).or_default().insert(*callee);
+        }
+    }
+    callees
 }
 
 /// The calls with the shapes of their objects, each as a call of the first of its host's [lookalikes](Rota::lookalikes).

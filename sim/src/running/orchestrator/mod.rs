@@ -16,8 +16,8 @@ pub use self::report::{
 pub use self::traffic::{Caller, ConnectionNumber, ExchangeId, Outcome, Request, Traffic};
 use crate::model::clients::{Op, Reply};
 use crate::model::record::{BrokenRule, Learned};
-use crate::model::scenario::DrillSpec;
 use crate::model::scenario::stack::Role;
+use crate::model::scenario::{DrillSpec, Race};
 use crate::model::verdict::{Cause, Strike, Termination};
 
 /// The parts of a run, in their order. Only a stack has the first and the last.
@@ -117,6 +117,29 @@ pub struct InjectedFault {
     pub until: Instant,
 }
 
+/// What a built-in client needs from the run.
+#[derive(Debug)]
+pub enum ClientCall {
+    /// It wants to try something in a copy of the run.
+    Fork,
+    /// It is in such a copy, and has this result for the original.
+    ExitCopy(Vec<u8>),
+    /// It has finished the race of a step.
+    EndRace {
+        /// Whether the two requests have really overlapped.
+        has_overlapped: bool,
+    },
+}
+
+/// Where a client is after a [`ClientCall::Fork`].
+#[derive(Debug)]
+pub enum Forked {
+    /// In the copy.
+    Copy,
+    /// In the original, with the result of the copy. That is empty if the run has ended there, as it does when a service crashes.
+    Original(Vec<u8>),
+}
+
 /// One run's orchestrator.
 pub trait Orchestrator<M: Machine> {
     /// The run goes on as that of another scenario, which may allow another time for recovery.
@@ -153,6 +176,19 @@ pub trait Orchestrator<M: Machine> {
 
     /// Says whether a long silence is in effect. Exits are excused during it, and periodic checks run rarely.
     fn set_silence(&mut self, _is_silent: bool, _sim: &mut Sim<M>) {}
+
+    /// Has the recorded visit play a race. Returns whether there is such a client, which then ends with [`ClientCall::EndRace`].
+    fn begin_race(&mut self, _race: Race, _sim: &mut Sim<M>) -> bool {
+        false
+    }
+
+    /// Comes after each input, once a step has acted through the built-in clients.
+    fn next_client_call(&mut self, _sim: &mut Sim<M>) -> Option<ClientCall> {
+        None
+    }
+
+    /// Answers the last [`ClientCall::Fork`].
+    fn answer_fork(&mut self, _forked: Forked, _sim: &mut Sim<M>) {}
 
     /// Moves the phase on. Returns whether nothing is left to wait for.
     fn advance(&mut self, sim: &mut Sim<M>) -> bool;

@@ -216,8 +216,8 @@ pub enum Task {
     Check(usize, bool),
     /// Whether it enters the read-only mode, or leaves it.
     ReadOnly(bool),
-    /// A built-in client runs it.
-    BuiltIn,
+    /// A built-in client runs it, as its operation of this number.
+    BuiltIn(u64),
 }
 
 /// How a command has ended.

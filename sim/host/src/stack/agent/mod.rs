@@ -6,18 +6,18 @@ mod connection;
 use std::net::{IpAddr, SocketAddr};
 use std::ops::RangeInclusive;
 use std::pin::Pin;
-use std::task::{Context, Waker};
 
-use firedrill::orchestrator::{Ending, Traffic};
-use firedrill_world::{Duration, Instant};
+use firedrill::orchestrator::{Ending, Task, Traffic};
+use firedrill_world::{FaultId, Instant};
 
 use self::capture::Capture;
 use self::connection::Connection;
+use super::commands::Command;
 use crate::kernel::Kernel;
 use crate::net::packet::{Body, Packet};
 use crate::observe::recording::capture;
 use crate::workloads::Workload;
-use crate::workloads::io::{Completion, Io, Operation, Outgoing, Stage};
+use crate::workloads::io::{Completion, Io, Operation, OperationId, Outgoing, Stage};
 
 /// Above the ephemeral ports, which the commands of the same host use.
 const PORTS: RangeInclusive<u16> = 61_000..=65_535;
@@ -26,14 +26,19 @@ pub(crate) struct Agent {
     pub(crate) io: Io,
     /// `None` once the function has been abandoned, or has returned, which it does only if the set-up fails.
     function: Option<Pin<Box<dyn Future<Output = ()>>>>,
-    sleep: Option<Sleep>,
-    /// The last one may have a request under way. The others are closing.
-    connections: Vec<Connection>,
+    sleeps: Vec<Sleep>,
+    /// Each with the operation of its request. Those that have their result are closing.
+    connections: Vec<(OperationId, Connection)>,
     opened: u64,
+    /// How many requests and commands are under way.
+    in_flight: usize,
     capture: Option<Capture>,
+    /// The step that lets several users work.
+    overlap: Option<FaultId>,
 }
 
 struct Sleep {
+    id: OperationId,
     until: Instant,
     yields_to_end: bool,
 }
@@ -49,7 +54,17 @@ impl Agent {
     pub(crate) fn new(workload: Workload) -> Self {
         let io = Io::default();
         let function = Box::pin(workload.run(io.clone()));
-        Self { io, function: Some(function), sleep: None, connections: Vec::new(), opened: 0, capture: None }
+
+        Self {
+            io,
+            function: Some(function),
+            sleeps: Vec::new(),
+            connections: Vec::new(),
+            opened: 0,
+            in_flight: 0,
+            capture: None,
+            overlap: None,
+        }
     }
 
     pub(crate) fn abandon(&mut self) {
@@ -57,9 +72,20 @@ impl Agent {
         self.io.mailbox().stage = Stage::Finished;
     }
 
+    pub(crate) fn begin_overlap(&mut self, fault: FaultId, users: usize) {
+        self.overlap = Some(fault);
+        self.io.mailbox().further_users = users - 1;
+    }
+
+    pub(crate) fn end_overlap(&mut self, fault: FaultId) {
+        if self.overlap.take_if(|own| *own == fault).is_some() {
+            self.io.mailbox().further_users = 0;
+        }
+    }
+
     pub(crate) fn next_wake(&self) -> Option<Instant> {
-        let of_connections = self.connections.iter().filter_map(Connection::next_wake);
-        of_connections.chain(self.sleep.as_ref().map(|sleep| sleep.until)).min()
+        let of_connections = self.connections.iter().filter_map(|(_, connection)| connection.next_wake());
+        of_connections.chain(self.sleeps.iter().map(|sleep| sleep.until)).min()
     }
 
     /// Sees each packet that reaches the host. Returns whether it was for one of the client's own connections.
@@ -67,8 +93,9 @@ impl Agent {
         self.capture.iter_mut().for_each(|capture| capture.note(packet));
 
         let Body::Segment(segment) = &packet.body else { return false };
-        let own = self.connections.iter_mut().find(|it| it.local == packet.to && it.server == packet.from);
-        own.map(|connection| connection.receive(segment, now)).is_some()
+        let own =
+            self.connections.iter_mut().find(|(_, it)| it.local == packet.to && it.server == packet.from);
+        own.map(|(_, connection)| connection.receive(segment, now)).is_some()
     }
 
     /// Sees the packets that leave the host.
@@ -78,70 +105,103 @@ impl Agent {
         }
     }
 
-    pub(crate) fn end_command(&mut self, ending: Ending) {
+    pub(crate) fn end_command(&mut self, id: OperationId, ending: Ending) {
         let captured = self.capture.take().map(Capture::finish).unwrap_or_default();
-        self.io.mailbox().completion = Some(Completion::Ran(ending, captured));
+        self.in_flight -= 1;
+        self.io.mailbox().completions.insert(id, Completion::Ran(ending, captured));
     }
 
-    /// Lets the client run until it waits. Returns a command to start, with its timeout.
-    pub(crate) fn advance(&mut self, kernel: &mut Kernel, now: Instant) -> Option<(String, Duration)> {
+    /// Lets the client run until it waits. Returns the commands to start.
+    pub(crate) fn advance(&mut self, kernel: &mut Kernel, now: Instant) -> Vec<Command> {
         self.io.mailbox().now = now;
+
+        let mut commands = Vec::new();
         loop {
             self.advance_connections(kernel, now);
 
             let is_drill_over = self.io.is_drill_over();
-            if self
-                .sleep
-                .take_if(|sleep| sleep.until <= now || sleep.yields_to_end && is_drill_over)
-                .is_some()
+            for sleep in
+                self.sleeps.extract_if(.., |sleep| sleep.until <= now || sleep.yields_to_end && is_drill_over)
             {
-                self.io.mailbox().completion = Some(Completion::Slept);
+                self.io.mailbox().completions.insert(sleep.id, Completion::Slept);
             }
 
-            if self.function.as_mut()?.as_mut().poll(&mut Context::from_waker(Waker::noop())).is_ready() {
+            let Some(function) = &mut self.function else { return commands };
+            if self.io.poll(function.as_mut()).is_ready() {
                 self.function = None;
             }
 
-            let operation = self.io.mailbox().operation.take()?;
-            match operation {
-                Operation::Sleep { time, yields_to_end } => {
-                    self.sleep = Some(Sleep { until: now.after(time), yields_to_end });
-                }
-                Operation::Draw(least, most) => {
-                    self.io.mailbox().completion = Some(Completion::Drawn(kernel.rng.between(least, most)));
-                }
-                Operation::Send(outgoing) => self.connect(outgoing, kernel, now),
-                Operation::Run { command, timeout, captures } => {
-                    self.capture =
-                        captures.map(|service| Capture::new(kernel.net.hosts.replicas_of(&service)));
-                    return Some((command, timeout));
-                }
+            let operations = std::mem::take(&mut self.io.mailbox().operations);
+            if operations.is_empty() {
+                return commands;
+            }
+            for (id, operation) in operations {
+                commands.extend(self.begin(id, operation, kernel, now));
             }
         }
     }
 
-    fn connect(&mut self, outgoing: Outgoing, kernel: &mut Kernel, now: Instant) {
-        note_request(kernel, outgoing.label.clone());
+    fn begin(
+        &mut self,
+        id: OperationId,
+        operation: Operation,
+        kernel: &mut Kernel,
+        now: Instant,
+    ) -> Option<Command> {
+        match operation {
+            Operation::Sleep { time, yields_to_end } => {
+                self.sleeps.push(Sleep { id, until: now.after(time), yields_to_end });
+                None
+            }
+            Operation::Draw(least, most) => {
+                self.io.mailbox().completions.insert(id, Completion::Drawn(kernel.rng.between(least, most)));
+                None
+            }
+            Operation::Send(outgoing) => {
+                self.count_in_flight(kernel);
+                self.connect(id, outgoing, kernel, now);
+                None
+            }
+            Operation::Run { command, timeout, captures } => {
+                self.count_in_flight(kernel);
+                self.capture = captures.map(|service| Capture::new(kernel.net.hosts.replicas_of(&service)));
+                Some(Command::new(Task::BuiltIn(id), &command, timeout))
+            }
+        }
+    }
+
+    fn count_in_flight(&mut self, kernel: &mut Kernel) {
+        self.in_flight += 1;
+        if self.in_flight > 1 {
+            kernel.outbox.felt.extend(self.overlap);
+        }
+    }
+
+    fn connect(&mut self, id: OperationId, outgoing: Outgoing, kernel: &mut Kernel, now: Instant) {
+        // With several requests in flight, a call of a service cannot be ascribed to one of them.
+        note_request(kernel, if self.in_flight == 1 { outgoing.label.clone() } else { None });
 
         let hosts = &kernel.net.hosts;
         let replicas = hosts.replicas_of(&outgoing.service);
         assert!(!replicas.is_empty(), "the scenario has checked the name of the service");
 
-        let server = replicas[kernel.rng.between(0, replicas.len() as u64 - 1) as usize];
+        let drawn = kernel.rng.between(0, replicas.len() as u64 - 1) as usize;
+        let server = replicas[outgoing.replica.unwrap_or(drawn) % replicas.len()];
         let port = PORTS.start() + (self.opened % PORTS.len() as u64) as u16;
         self.opened += 1;
 
         let local = SocketAddr::new(IpAddr::V4(hosts.own_address()), port);
         let server = SocketAddr::new(server, outgoing.port);
-        self.connections.retain(|old| old.local != local);
-        self.connections.push(Connection::open(local, server, kernel.rng.u64() as u32, outgoing, now));
+        self.connections.retain(|(_, old)| old.local != local);
+        self.connections.push((id, Connection::open(local, server, kernel.rng.u64() as u32, outgoing, now)));
     }
 
     fn advance_connections(&mut self, kernel: &mut Kernel, now: Instant) {
         let before = kernel.net.outgoing.len();
 
-        for connection in &mut self.connections {
+        for (id, connection) in &mut self.connections {
             let Some(result) = connection.advance(now, &mut kernel.net.outgoing) else { continue };
+            self.in_flight -= 1;
             note_request(kernel, None);
 
             let net = &mut kernel.net;
@@ -149,10 +209,10 @@ impl Agent {
                 let server = net.host_at(connection.server.ip());
                 net.traffic.extend(server.map(Traffic::Failed));
             }
-            self.io.mailbox().completion = Some(Completion::Answered(result));
+            self.io.mailbox().completions.insert(*id, Completion::Answered(result));
         }
 
         kernel.net.outgoing[before..].iter().for_each(capture);
-        self.connections.retain(|connection| !connection.is_over());
+        self.connections.retain(|(_, connection)| !connection.is_over());
     }
 }

@@ -1,13 +1,13 @@
 //! A host whose program is a built-in client.
 
-use firedrill::orchestrator::{NodeReport, Task};
+use firedrill::orchestrator::NodeReport;
 use firedrill_world::{Effects, Instant};
 
 use super::supervisor::Life;
 use super::{Host, Seen};
+use crate::interleaving::Interleaving;
 use crate::kernel::End;
 use crate::stack::agent::Agent;
-use crate::stack::commands::Command;
 use crate::workloads::io::{Io, Stage};
 
 impl Host {
@@ -31,6 +31,11 @@ impl Host {
         self.kernel.net.unresolved.iter()
     }
 
+    /// Lets its kernel report to the client of a race.
+    pub(in crate::stack) fn join_race(&mut self, interleaving: Interleaving) {
+        self.kernel.holds.interleaving = Some(interleaving);
+    }
+
     /// Takes the place of the start of a program.
     pub(super) fn start_agent(&mut self) {
         let now = self.kernel.clock.now();
@@ -50,14 +55,12 @@ impl Host {
         let Some(agent) = &mut self.agent else { return };
 
         let was_working = agent.io.mailbox().stage == Stage::Working;
-        let command = agent.advance(&mut self.kernel, now);
+        let commands = agent.advance(&mut self.kernel, now);
         let stage = agent.io.mailbox().stage;
         let lines = std::mem::take(&mut agent.io.mailbox().lines);
 
         lines.into_iter().for_each(|line| effects.event(Seen::Line(line)));
-        if let Some((text, timeout)) = command {
-            self.add_command(Command::new(Task::BuiltIn, &text, timeout));
-        }
+        commands.into_iter().for_each(|command| self.add_command(command));
 
         if stage == Stage::Working && !was_working {
             self.report(NodeReport::Started, effects);

@@ -502,8 +502,9 @@ impl Host {
                 if let NodeReport::Ended(Task::ReadOnly(enters), ending) = &ended {
                     return self.note_mode_change(*enters, ending, effects);
                 }
-                if let (NodeReport::Ended(Task::BuiltIn, ending), Some(agent)) = (&ended, &mut self.agent) {
-                    return agent.end_command(ending.clone());
+                if let (NodeReport::Ended(Task::BuiltIn(id), ending), Some(agent)) = (&ended, &mut self.agent)
+                {
+                    return agent.end_command(*id, ending.clone());
                 }
                 if let NodeReport::Ended(Task::Setup, ending) = &ended {
                     self.note_setup(ending);

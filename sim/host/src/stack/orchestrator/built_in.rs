@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use firedrill::orchestrator::{InjectedFault, Observation, Phase};
 use firedrill::record::{BrokenRule, Detail};
+use firedrill::scenario::VerbId;
 use firedrill::scenario::stack::{BuiltInCheck, CHECK, SETUP, Section, Service};
 use firedrill::verdict::Cause;
 use firedrill_world::{Duration, HostIx, Instant};
@@ -23,7 +24,7 @@ pub(super) struct Progress {
 }
 
 /// Changes the mailbox of a client, and wakes its host.
-fn tell(sim: &mut Sim, host: HostIx, change: impl FnOnce(&mut Mailbox)) {
+pub(super) fn tell(sim: &mut Sim, host: HostIx, change: impl FnOnce(&mut Mailbox)) {
     sim.change_machine(host, |node| {
         if let Some(io) = node.built_in() {
             change(&mut io.mailbox());
@@ -65,6 +66,10 @@ impl Orchestration {
                     Notice::Warning(why) => {
                         let section = if self.names[host.0] == "jobs" { "jobs" } else { "visit" };
                         self.observations.push(Observation::Warning(section, why));
+                    }
+                    Notice::Raced(verdict) => self.hear_race(host, verdict, sim),
+                    Notice::RaceWarning(why) => {
+                        self.observations.push(Observation::Warning(VerbId::Race.name(), why))
                     }
                     Notice::Judged(judgement) => self.hear_judgement(host, judgement, sim),
                 }
@@ -126,13 +131,18 @@ impl Orchestration {
         self.built_in.restart = Some((client, true));
     }
 
-    pub(super) fn start_built_in_check(&mut self, check: BuiltInCheck, host: HostIx, sim: &mut Sim) {
+    /// Whether no other client or command can write during the drill.
+    pub(super) fn is_client_alone(&self) -> bool {
         let has_periodic_check = self.stack.checks.iter().any(|check| check.every.is_some());
+        self.stack.has_one_client() && !self.runs_commands && !has_periodic_check
+    }
+
+    pub(super) fn start_built_in_check(&mut self, check: BuiltInCheck, host: HostIx, sim: &mut Sim) {
         let order = CheckOrder {
             check,
             settles_within: self.timeout,
             recovers_within: self.patience,
-            is_alone: self.stack.has_one_client() && !self.runs_commands && !has_periodic_check,
+            is_alone: self.is_client_alone(),
             has_disposable: self.hosts().any(|host| sim.machine(host).is_some_and(Host::is_disposable)),
         };
         let faults = self.faults.clone();
@@ -153,14 +163,15 @@ impl Orchestration {
                 return self.observations.push(Observation::Prevented(CHECK.name, why, Cause::BlockedCheck));
             }
             Judgement::Fails(failures) => {
-                let violation = |Failure { fact, request }| {
-                    let detail = Detail::Request(Box::new(request.for_output(&self.stack.composed.secrets)));
-                    BrokenRule { detail, ..self.violation_of(CHECK, &name, host, &fact) }
-                };
-                failures.into_iter().map(violation).collect()
+                failures.into_iter().map(|failure| self.violation_of_request(&name, host, failure)).collect()
             }
         };
         self.conclude_check(name, violations, sim);
+    }
+
+    pub(super) fn violation_of_request(&self, check: &str, host: HostIx, failure: Failure) -> BrokenRule {
+        let detail = Detail::Request(Box::new(failure.request.for_output(&self.stack.composed.secrets)));
+        BrokenRule { detail, ..self.violation_of(CHECK, check, host, &failure.fact) }
     }
 
     /// Writes `/run/drill-faults` on each host that runs a check of the user's.

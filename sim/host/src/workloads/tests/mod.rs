@@ -10,7 +10,6 @@ mod visit;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::task::{Context, Waker};
 
 use firedrill::file::Problems;
 use firedrill::orchestrator::InjectedFault;
@@ -126,7 +125,7 @@ fn play(section: &str, server: &mut dyn Server) -> Outcome {
     let mut outcome = Outcome::default();
 
     loop {
-        let _pending = function.as_mut().poll(&mut Context::from_waker(Waker::noop()));
+        let _pending = io.poll(function.as_mut());
         let mut mailbox = io.mailbox();
 
         for notice in std::mem::take(&mut mailbox.notices) {
@@ -139,6 +138,7 @@ fn play(section: &str, server: &mut dyn Server) -> Outcome {
                 Notice::Learned(learned) => outcome.learned = learned,
                 Notice::CannotJudge(check) => checks.retain(|other| *other != check),
                 Notice::Warning(why) => outcome.warnings.push(why),
+                Notice::Raced(_) | Notice::RaceWarning(_) => unreachable!("these tests have no steps"),
                 Notice::Judged(Judgement::Undecided) => _ = checks.pop(),
                 Notice::Judged(Judgement::Unread(_)) => outcome.unread.push(checks.pop().unwrap()),
                 Notice::Judged(Judgement::Holds) => outcome.held.push(checks.pop().unwrap()),
@@ -154,7 +154,10 @@ fn play(section: &str, server: &mut dyn Server) -> Outcome {
         let in_drill = mailbox.drill_began.map(|began| now.since(began));
         let has_faults = in_drill.is_some_and(|time| time < server.drill_lasts());
 
-        mailbox.completion = match mailbox.operation.take() {
+        let (id, operation) = mailbox.operations.pop().unzip();
+        assert!(mailbox.operations.is_empty(), "without steps, a client does one thing at a time");
+
+        let completion = match operation {
             Some(Operation::Sleep { time, .. }) => {
                 mailbox.now = now.after(time);
                 Some(Completion::Slept)
@@ -188,6 +191,7 @@ fn play(section: &str, server: &mut dyn Server) -> Outcome {
             }
             None => None,
         };
+        mailbox.completions.extend(id.zip(completion));
         mailbox.is_drill_over =
             mailbox.drill_began.is_some_and(|began| mailbox.now.since(began) >= server.drill_lasts());
     }

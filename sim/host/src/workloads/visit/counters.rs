@@ -41,7 +41,7 @@ const SEQUENCE_WORDS: [&str; 12] = [
 #[derive(Debug, Clone)]
 pub(super) struct Counter {
     pub(super) read: usize,
-    path: String,
+    pub(super) path: String,
     /// What a complete visit adds.
     per_visit: f64,
     /// What each write adds, by the position of its request.
@@ -65,6 +65,10 @@ pub(super) struct Deviation {
     pub(super) failure: Failure,
 }
 
+pub(super) fn names_sequence(path: &str) -> bool {
+    name_words(&field_name(path)).iter().any(|word| SEQUENCE_WORDS.contains(&word.as_str()))
+}
+
 fn is_near(one: f64, other: f64) -> bool {
     (one - other).abs() < EPSILON
 }
@@ -84,6 +88,11 @@ impl Counter {
 
     pub(super) fn is_moved_by(&self, write: usize) -> bool {
         self.steps.contains_key(&write)
+    }
+
+    /// Whether so many complete visits move it by this much.
+    pub(super) fn is_moved_by_visits(&self, moved: f64, visits: u32) -> bool {
+        is_near(moved, self.per_visit * f64::from(visits))
     }
 
     pub(super) fn value(&self, view: &View) -> Option<f64> {
@@ -174,12 +183,18 @@ pub(super) async fn read(server: &Server<'_>, lesson: &Lesson) -> Vec<Option<f64
     lesson.counters.iter().map(|counter| counter.value(&view)).collect()
 }
 
+/// The same, but by only the reads that have those numbers.
+pub(super) async fn read_directly(server: &Server<'_>, lesson: &Lesson) -> Vec<Option<f64>> {
+    let state = State::after(lesson.plan.writes().len());
+    let reads: Vec<usize> = lesson.counters.iter().map(|counter| counter.read).collect();
+
+    let view = lesson.view(server, &lesson.witnesses[&state], state, &reads).await;
+    lesson.counters.iter().map(|counter| counter.value(&view)).collect()
+}
+
 /// The numbers that differ between two views of the witness.
 fn candidates([before, after]: [&View; 2], ignored: &[String]) -> Vec<Counter> {
-    let is_sequence = |path: &str| {
-        let name = field_name(path);
-        names_id(&name) || name_words(&name).iter().any(|word| SEQUENCE_WORDS.contains(&word.as_str()))
-    };
+    let is_sequence = |path: &str| names_id(&field_name(path)) || names_sequence(path);
 
     let mut counters = Vec::new();
     for (read, reading) in after {

@@ -1,7 +1,7 @@
 //! One visit during the faults.
 
 use firedrill::say::moment;
-use firedrill_world::{Duration, Instant};
+use firedrill_world::{Duration, Instant, micros};
 
 use super::learn::Lesson;
 use super::model::State;
@@ -92,13 +92,24 @@ pub(super) async fn visit(server: &Server<'_>, lesson: &Lesson) -> Option<Abando
             read(server, lesson, &mut visit.session, index).await
         };
         if !may_go_on {
-            io.idle(server.every.max(RETRY_AFTER)).await;
+            pause(server, server.every.max(RETRY_AFTER)).await;
             break;
         }
-        io.idle(server.every).await;
+        pause(server, server.every).await;
     }
 
     (!visit.acknowledged.is_empty() || visit.unknown.is_some()).then_some(visit)
+}
+
+/// Pauses between two requests. A request takes far less time than a pause, so several users overlap only if they go on together.
+pub(super) async fn pause(server: &Server<'_>, time: Duration) {
+    let io = server.io;
+    let has_company = io.mailbox().further_users > 0;
+
+    let beat_us = micros(server.every / 2).max(1);
+    let ends_us = io.drill_time().after(time).as_micros();
+    let to_beat = Duration::from_micros(ends_us.next_multiple_of(beat_us) - ends_us);
+    io.idle(if has_company { time + to_beat } else { time }).await;
 }
 
 /// Later requests can do without the answer to a read, unless they take a value from it.
@@ -125,7 +136,6 @@ async fn write(server: &Server<'_>, lesson: &Lesson, visit: &mut Abandoned, inde
     assert_eq!(account.request, index, "a visit ends at its first write that is not acknowledged");
 
     let sent_at = io.drill_time();
-    let sent_before = server.tally(index).sent;
     let mut attempts = Vec::new();
     let mut is_acknowledged = false;
 
@@ -159,7 +169,7 @@ async fn write(server: &Server<'_>, lesson: &Lesson, visit: &mut Abandoned, inde
     }
 
     // All attempts have one key, and count as one write.
-    server.tally(index).sent = sent_before + 1;
+    server.tally(index).sent -= attempts.len() as u64 - 1;
     let write = SentWrite { sent_at, ended_at: io.drill_time(), attempts };
     if is_acknowledged {
         server.tally(index).acknowledged += 1;

@@ -7,6 +7,7 @@
 //! A [`Plan`](plan::Plan) says which values are fresh, and which are carried from answers. A [`Session`](session::Session) is one visit.
 //! The *view* of a session is its answers to all recorded reads. In the set-up, [`learn`] abandons visits after each write, and reads their
 //! views later. That gives the [`Model`](model::Model), with which the [`audit`] compares the views of the drill's visits.
+//! A [`race`] compares the views after two concurrent requests with those after their serial orders instead.
 //!
 //! Invariant: nothing is judged that was not the same in every fault-free sample.
 
@@ -24,6 +25,7 @@ mod nesting;
 mod parts;
 mod plan;
 mod play;
+mod race;
 mod reading;
 mod recording;
 mod search;
@@ -31,6 +33,7 @@ mod session;
 mod sources;
 mod summary;
 mod transcript;
+mod users;
 mod words;
 
 use std::sync::Arc;
@@ -114,10 +117,7 @@ impl RecordedVisit {
         summary::report(io, &recording, &lesson);
 
         io.await_drill().await;
-        let mut visits = Vec::new();
-        while !io.is_drill_over() {
-            visits.extend(drill::visit(&server, &lesson).await);
-        }
+        let visits = users::work(&server, &lesson).await;
 
         let mut audit = Audit::new(&server, &lesson, visits, self.client.unsynced_for);
         loop {

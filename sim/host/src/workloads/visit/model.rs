@@ -48,6 +48,9 @@ pub(super) struct Expected {
 /// The facts of one answer, by their paths. A fact without values has to be absent.
 pub(super) type Pattern = BTreeMap<String, Expected>;
 
+/// The values of one answer that are compared, by their paths.
+pub(super) type Facts = BTreeMap<String, Vec<String>>;
+
 /// What is known of one read.
 #[derive(Debug, Default)]
 pub(super) struct Read {
@@ -139,6 +142,16 @@ fn pattern(paths: &BTreeMap<String, Detail>, samples: &[&Reading]) -> Pattern {
         Some((path.clone(), Expected { detail, values: detail.project(samples[0].values(path)) }))
     };
     paths.iter().filter_map(expected).collect()
+}
+
+/// The values that a reading has at the paths of a pattern, in the detail in which they are compared.
+fn project<'a>(
+    pattern: &'a Pattern,
+    reading: &'a Reading,
+) -> impl Iterator<Item = (String, Vec<String>)> + 'a {
+    let facts =
+        pattern.iter().map(|(path, expected)| (path.clone(), expected.detail.project(reading.values(path))));
+    facts.filter(|(_, values)| !values.is_empty())
 }
 
 fn differences(read: usize, pattern: &Pattern, reading: &Reading) -> Vec<Difference> {
@@ -260,6 +273,23 @@ impl Model {
             if is_useful { &mut model.reads } else { &mut useless }.insert(index, read);
         }
         (model, useless)
+    }
+
+    /// Whether a list that is cut at the end of a page could explain a difference.
+    pub(super) fn may_be_off_page(&self, difference: &Difference) -> bool {
+        let is_paged = self.reads[&difference.read].paged.contains(&difference.path);
+        is_paged && difference.seen.len() < difference.expected.values.len()
+    }
+
+    /// The facts of a read that are judged in some state. `None` if the read is not judged.
+    pub(super) fn judged_facts(&self, read: usize, reading: &Reading) -> Option<Facts> {
+        let complete = self.reads.get(&read)?.states.iter().filter(|(state, _)| !state.lost_answer);
+        Some(complete.flat_map(|(_, pattern)| project(pattern, reading)).collect())
+    }
+
+    /// The facts of an answer in the course of a visit, as far as those were the same in all samples.
+    pub(super) fn usual_facts(&self, index: usize, reading: &Reading) -> Facts {
+        project(&self.usual[index], reading).collect()
     }
 
     /// How a view differs from a state.

@@ -405,6 +405,29 @@ impl Plan {
         reads.filter(|index| gives_value(*index) || !is_repeated(*index)).collect()
     }
 
+    /// The positions of the earlier requests without which this one cannot be sent.
+    pub(super) fn needs(&self, index: usize) -> BTreeSet<usize> {
+        let mut needed = BTreeSet::from([index]);
+        for later in (0..=index).rev() {
+            if !needed.contains(&later) {
+                continue;
+            }
+
+            let request = &self.requests[later];
+            needed.extend(request.variables().map(|variable| self.variables[variable].request));
+
+            // A write that names an object by its fresh name needs the write that has created it. A read may find nothing there.
+            for value in request.fresh_values().filter(|_| request.is_write) {
+                let names_it =
+                    |other: &PlannedRequest| other.is_write && other.fresh_values().any(|it| it == value);
+                needed.extend(self.requests[..later].iter().position(names_it));
+            }
+        }
+
+        needed.remove(&index);
+        needed
+    }
+
     /// The position of the write before a request, if there is one.
     pub(super) fn write_before(&self, index: usize) -> Option<usize> {
         self.requests[..index].iter().rposition(|request| request.is_write)

@@ -7,6 +7,7 @@ use firedrill_world::Duration;
 use super::nesting::detached_names;
 use super::plan::Plan;
 use super::reading::Reading;
+use super::recording::Entry;
 use super::session::{Server, Session, Step};
 use super::transcript::Transcript;
 use super::words::tagged_words;
@@ -146,7 +147,7 @@ pub(super) async fn redo(
 }
 
 /// Sends one request. A read is repeated while it may lag.
-async fn advance(
+pub(super) async fn advance(
     server: &Server<'_>,
     plan: &Plan,
     session: &mut Session,
@@ -180,7 +181,10 @@ pub(super) fn compare(
         Ok(response) => response,
         Err(why) => return Some((MismatchKind::Refused, format!("gets {}", why.text()))),
     };
-    let recorded = &plan.requests[index].entry.response;
+    let Entry { response: recorded, is_added, .. } = &plan.requests[index].entry;
+    if *is_added {
+        return None;
+    }
 
     let is_success = |status: u16| (200..300).contains(&status);
     let has_same_status = response.status == recorded.status

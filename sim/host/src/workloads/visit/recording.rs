@@ -60,6 +60,8 @@ pub(super) struct Entry {
     pub(super) request: Request,
     pub(super) response: Response,
     pub(super) is_write: bool,
+    /// Whether it is a read that the recording lacks. It has no recorded answer then, so any answer will do.
+    pub(super) is_added: bool,
 }
 
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -198,7 +200,7 @@ impl Recording {
             let is_of_cache = !is_write && CACHE_HEADERS.contains(&name.as_str());
             !is_of_cache && !DROPPED_HEADERS.contains(&name.as_str())
         });
-        self.entries.push(Entry { request, response, is_write });
+        self.entries.push(Entry { request, response, is_write, is_added: false });
     }
 
     fn reason_to_leave_out(
@@ -260,6 +262,38 @@ impl Recording {
                 "record a shorter visit, or leave out polling requests with `skip`",
             ));
         }
+
+        if self.entries.iter().all(|entry| entry.is_write) {
+            self.add_reads();
+        }
         Ok(self)
+    }
+
+    /// Gives a recording of writes alone something to judge them by. HTTP says that a `GET` shows what a `PUT` or a `PATCH` of the
+    /// same URL has stored, and that it changes nothing.
+    fn add_reads(&mut self) {
+        let mut reads: Vec<Entry> = Vec::new();
+        for Entry { request: write, .. } in &self.entries {
+            let is_known = reads.iter().any(|read| read.request.target == write.path());
+            if is_known || !["PUT", "PATCH"].contains(&write.method.as_str()) {
+                continue;
+            }
+
+            let mut headers = write.headers.clone();
+            headers.0.retain(|(name, _)| {
+                let name = name.to_ascii_lowercase();
+                !name.starts_with("if-") && !name.starts_with("content-")
+            });
+            let request = Request {
+                method: "GET".to_owned(),
+                target: write.path().to_owned(),
+                headers,
+                body: Vec::new(),
+            };
+            reads.push(Entry { request, response: Response::default(), is_write: false, is_added: true });
+        }
+
+        reads.truncate(REQUESTS_MAX - self.entries.len());
+        self.entries.append(&mut reads);
     }
 }

@@ -22,12 +22,23 @@ pub(super) struct Server<'a> {
     pub(super) io: &'a Io,
     service: String,
     port: u16,
-    patience: Duration,
+    pub(super) patience: Duration,
     /// The pause between two requests of a visit.
     pub(super) every: Duration,
+    /// The position of the replica that gets all requests, unless the seed chooses one for each.
+    pub(super) replica: Cell<Option<usize>>,
+    /// Whether a failed race was played in the run itself, where it may have lost a write of which no visit knows.
+    pub(super) has_replayed_race: Cell<bool>,
     sessions: Cell<u32>,
     /// By the position of each write.
     tallies: RefCell<BTreeMap<usize, Tally>>,
+}
+
+/// How a request is sent. The fields are those of an [`Outgoing`].
+pub(super) struct Route {
+    pub(super) label: Option<String>,
+    pub(super) replica: Option<usize>,
+    pub(super) timeout: Duration,
 }
 
 /// How often one write has been done, by all visits together.
@@ -39,7 +50,7 @@ pub(super) struct Tally {
     pub(super) acknowledged: u64,
 }
 
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Session {
     number: u32,
     /// Takes the place of `number` in idempotency keys.
@@ -74,6 +85,8 @@ impl<'a> Server<'a> {
             port,
             patience,
             every,
+            replica: Cell::new(None),
+            has_replayed_race: Cell::new(false),
             sessions: Cell::new(0),
             tallies: RefCell::new(BTreeMap::new()),
         }
@@ -104,14 +117,16 @@ impl<'a> Server<'a> {
         }
     }
 
-    async fn send_once(&self, request: &Request, label: Option<String>) -> Result<Response, NoAnswer> {
+    pub(super) async fn send_once(&self, request: &Request, route: Route) -> Result<Response, NoAnswer> {
+        let Route { label, replica, timeout } = route;
         let is_head = request.method == "HEAD";
         let outgoing = Outgoing {
             service: self.service.clone(),
             port: self.port,
             bytes: request.to_bytes(),
             framing: Framing::Http { is_head },
-            timeout: self.patience,
+            replica,
+            timeout,
             label,
         };
 
@@ -123,7 +138,8 @@ impl<'a> Server<'a> {
     pub(super) async fn send(&self, request: &Request, label: Option<String>) -> Result<Response, NoAnswer> {
         let since = self.io.now();
         loop {
-            let answer = self.send_once(request, label.clone()).await;
+            let route = Route { label: label.clone(), replica: self.replica.get(), timeout: self.patience };
+            let answer = self.send_once(request, route).await;
             let is_throttled = answer.as_ref().is_ok_and(|response| response.status == 429);
             if !is_throttled || self.io.is_working() || !self.io.back_off(since, THROTTLED_FOR).await {
                 return answer;
@@ -286,7 +302,23 @@ impl Session {
                 *value = None;
             }
         }
+        self.renew_idempotency_keys(server);
+    }
+
+    pub(super) fn renew_idempotency_keys(&mut self, server: &Server<'_>) {
         self.attempt = server.next_number();
+    }
+
+    /// Takes the values and cookies that it lacks from another request of the same visit.
+    pub(super) fn complete_from(&mut self, other: &Self) {
+        for (own, theirs) in self.values.iter_mut().zip(&other.values) {
+            if own.is_none() {
+                own.clone_from(theirs);
+            }
+        }
+        for (name, value) in &other.cookies {
+            self.cookies.entry(name.clone()).or_insert_with(|| value.clone());
+        }
     }
 
     /// Sends the next request of the visit.
@@ -298,14 +330,18 @@ impl Session {
         if plan.requests[index].is_write && answer != Err(NoAnswer::NotSent) {
             server.tally(index).sent += 1;
         }
+        self.take_answer(plan, index, Transcript { request, answer })
+    }
 
+    /// Takes the values that the answer to a request gives.
+    pub(super) fn take_answer(&mut self, plan: &Plan, index: usize, transcript: Transcript) -> Step {
         let mut lacks = None;
-        if let Ok(response) = &answer {
+        if let Ok(response) = &transcript.answer {
             // An error page may have a number in the same place.
             let is_error =
                 response.status >= 400 && response.status != plan.requests[index].entry.response.status;
             lacks = self.absorb(plan, response, |it| !is_error && plan.variables[it].request == index);
         }
-        Step { transcript: Transcript { request, answer }, lacks }
+        Step { transcript, lacks }
     }
 }

@@ -63,6 +63,7 @@ fn describe_request(lesson: &Lesson, index: usize, known_names: &mut BTreeSet<St
         is_write: request.is_write,
         fresh: fresh.map(|value| format!("{:?}", shortened(value, QUOTED_MAX))).collect(),
         carried: BTreeSet::from_iter(given.map(|variable| variable.name.clone())).into_iter().collect(),
+        needs: plan.needs(index).iter().map(|earlier| earlier + 1).collect(),
         taken: taken.collect(),
         kept: BTreeSet::from_iter(kept).into_iter().collect(),
         shown_by: account.into_iter().flat_map(|account| &account.shown_by).map(|read| read + 1).collect(),

@@ -18,6 +18,7 @@ use crate::model::text::say::{self, count, span};
 use crate::output::promises::PromiseTable;
 use crate::output::results::Format;
 use crate::output::terminal;
+use crate::output::terminal::race::write_race;
 use crate::output::terminal::style::{BAD, FAINT, GOOD, STRONG, paint, plural};
 use crate::output::terminal::wrap::{INDENT, hanging, labelled, width};
 
@@ -153,6 +154,12 @@ impl Page<'_> {
         let headline =
             failed.found.as_ref().map_or(failed.failure.to_string(), |found| found.headline(&failed.failure));
         writeln!(f, "\n  {}", paint(BAD, format!("✗ {}", hanging(&headline, 4, cells))))?;
+
+        if let Some(race) = failed.found.as_ref().and_then(|found| found.race.as_ref()) {
+            writeln!(f)?;
+            write_race(f, race, 4, cells)?;
+            writeln!(f)?;
+        }
 
         let mut line = |label: &str, value: &str| {
             let label = paint(FAINT, format!("{label:<width$}", width = INDENT - 4));

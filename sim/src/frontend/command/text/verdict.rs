@@ -13,6 +13,7 @@ use crate::model::scenario::RESUMES;
 use crate::model::scenario::stack::SETUP;
 use crate::model::text::inert;
 use crate::model::text::say::{self, count, moment, span};
+use crate::output::terminal::race::write_race;
 use crate::output::terminal::style::{BAD, FAINT, GOOD, STRONG, bytes, paint, plural, ratio};
 use crate::output::terminal::wrap::{INDENT, hanging, labelled};
 
@@ -235,6 +236,11 @@ fn broken(f: &mut fmt::Formatter<'_>, played: &Played, violation: &BrokenRule, c
         matches!(played.conclusion, Conclusion::Fail(_)) && record.decisive_violation().is_some();
     if !is_in_headline {
         lines.push(("violation", violation.headline()));
+    }
+
+    if let Some(race) = violation.race() {
+        writeln!(f)?;
+        write_race(f, race, 2, cells)?;
     }
 
     let exchanges = ShownExchange::facts(violation.exchanges());

@@ -224,6 +224,9 @@ impl JobsKeys {
     }
 }
 
+/// The check of the verb `race`. Findings and `known` refer to it by this name, so it must not change.
+pub const NO_RACE: &str = "concurrent requests are serializable";
+
 /// What a check of a built-in client demands.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 #[expect(missing_docs, reason = "each has its sentence in `name`")]

@@ -43,7 +43,9 @@ impl Faults {
 
     /// The names of all kinds, and of their verbs.
     pub(crate) fn known() -> impl Iterator<Item = &'static str> {
-        FaultKind::ALL.map(FaultKind::name).into_iter().chain(Self::verbs().map(VerbId::name))
+        let kinds = FaultKind::ALL.map(FaultKind::name);
+        let verbs = Self::verbs().map(VerbId::name).filter(move |verb| !kinds.contains(verb));
+        kinds.into_iter().chain(verbs)
     }
 
     /// The verbs of all kinds.

@@ -17,7 +17,9 @@ use std::time::Duration;
 use firedrill_world::HostIx;
 
 #[doc(hidden)]
-pub use self::built_in::{BuiltIn, BuiltInCheck, Carry, JobsKeys, Load, Recorded, Unparsed, VisitKeys};
+pub use self::built_in::{
+    BuiltIn, BuiltInCheck, Carry, JobsKeys, Load, NO_RACE, Recorded, Unparsed, VisitKeys,
+};
 pub(crate) use self::defaults::list_ready_made;
 pub use self::faults::{FaultVerb, Faults};
 #[doc(hidden)]

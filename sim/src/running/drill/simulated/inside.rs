@@ -1,5 +1,7 @@
 //! Faults that live inside nodes. They outlast a boot, and those that find a host down wait for its next one.
 
+use firedrill_world::HostIx;
+
 use super::Simulated;
 use super::at_boot::{Inside, inject_fault};
 use crate::model::scenario::Action;
@@ -8,7 +10,7 @@ use crate::running::drill::standing::Token;
 use crate::running::system::System;
 
 impl<S: System> Simulated<'_, S> {
-    pub(super) fn begin_inside(&mut self, action: &Action, token: Token) -> Vec<Trace> {
+    pub(super) fn begin_inside(&mut self, action: &Action, hosts: Vec<HostIx>, token: Token) -> Vec<Trace> {
         let begin = |host| {
             let id = self.sim.event().new_fault();
             let is_up =
@@ -18,7 +20,7 @@ impl<S: System> Simulated<'_, S> {
             }
             Trace::Fault(id)
         };
-        action.args.named().map(begin).collect()
+        hosts.into_iter().map(begin).collect()
     }
 
     pub(super) fn end_inside(&mut self, token: Token) {

@@ -165,9 +165,14 @@ impl<S: System> Levers for Simulated<'_, S> {
         if action.does(VerbId::Failover) && S::linux().is_some() {
             return action.args.named().map(|host| self.fail_over(host, agenda)).collect();
         }
+        if action.verb.id().needs_built_in_client() && S::linux().is_some() {
+            return self.act_through_clients(action, token);
+        }
 
         let asked = self.words.requests.iter().find(|(name, _)| *name == action.verb.name);
-        let Some((_, request)) = asked else { return self.begin_inside(action, token) };
+        let Some((_, request)) = asked else {
+            return self.begin_inside(action, action.args.named().collect(), token);
+        };
         let args = &action.args;
         let ask = |host| self.sim.request(host, request(args), &mut self.watch).is_some();
         args.named().map(ask).map(Trace::Acted).collect()

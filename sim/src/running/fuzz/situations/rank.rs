@@ -1,9 +1,10 @@
 //! How early and how often a round plays each situation.
 
-use super::{Course, POWER_LOSS, POWER_LOSS_WHEN_AGED, PROCEDURE, SITUATIONS, Situation};
+use super::{CONCURRENCY, Course, POWER_LOSS, POWER_LOSS_WHEN_AGED, PROCEDURE, SITUATIONS, Situation};
 
 /// The situations that have found the most bugs for their cost. The rest follow in the order of the table.
 const BY_YIELD: &[&str] = &[
+    "request twice",
     "lost reply",
     "broken reconnect",
     "long outage",
@@ -11,6 +12,9 @@ const BY_YIELD: &[&str] = &[
     POWER_LOSS,
     POWER_LOSS_WHEN_AGED,
     PROCEDURE.name,
+    "two writes at once",
+    "two visits at once",
+    "read during write",
     "lost request",
     "crash",
     "deploy",
@@ -40,7 +44,8 @@ pub(in crate::running::fuzz) fn rank_when_aged() -> u32 {
 }
 
 fn rank_of(situation: &str) -> u32 {
-    let names = BY_YIELD.iter().copied().chain(SITUATIONS.iter().map(|situation| situation.name));
+    let rows = SITUATIONS.iter().chain(CONCURRENCY);
+    let names = BY_YIELD.iter().copied().chain(rows.map(|situation| situation.name));
     (0..)
         .zip(names)
         .find(|(_, name)| *name == situation)

@@ -176,7 +176,7 @@ impl<'a> Audit<'a> {
         let give_up =
             |name: String, why: &str| io.warn(format!("the shared number `{name}` is not judged: {why}"));
 
-        if !order.is_alone || !are_all_owed {
+        if !order.is_alone || !are_all_owed || server.has_replayed_race.get() {
             let why = if order.is_alone {
                 "some writes may be lost"
             } else {
@@ -281,7 +281,6 @@ impl<'a> Audit<'a> {
     }
 
     fn may_be_off_page(&self, difference: &Difference) -> bool {
-        let is_paged = self.lesson.model.reads[&difference.read].paged.contains(&difference.path);
-        is_paged && difference.seen.len() < difference.expected.values.len()
+        self.lesson.model.may_be_off_page(difference)
     }
 }
