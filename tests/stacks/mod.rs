@@ -23,6 +23,7 @@ mod machine;
 mod points;
 mod pool;
 mod procedures;
+mod races;
 mod ready_made;
 mod resumes;
 mod secrets;

@@ -5,11 +5,14 @@ use std::fmt;
 use super::style::{BAD, FAINT, STRONG, paint};
 use super::wrap::{hanging, padded, width, wrap};
 use crate::model::record::{ShownRace, Side};
+use crate::model::text::say::shortened;
 
 /// The space between the two columns.
 const GUTTER: usize = 3;
 /// Narrower columns would break most statements into single words.
 const COLUMN_MIN: usize = 24;
+/// A request is cut after about so many lines. The page has more of its body.
+const HEADING_LINES: usize = 3;
 
 /// Writes a race for a terminal that is `cells` wide. Each line begins with `indent` spaces.
 pub(crate) fn write_race(
@@ -21,7 +24,10 @@ pub(crate) fn write_race(
     let column = (cells.saturating_sub(indent + GUTTER) / 2).max(COLUMN_MIN);
     let margin = |side: Side| " ".repeat(indent + side.index() * (column + GUTTER));
 
-    let heading = |side: Side| lines(&format!("{}: {}", side.name(), race.requests[side.index()]), column);
+    let heading = |side: Side| {
+        let request = shortened(&race.requests[side.index()], column * HEADING_LINES);
+        lines(&format!("{}: {request}", side.name()), column)
+    };
     let [left, right] = Side::BOTH.map(heading);
     for row in 0..left.len().max(right.len()) {
         let [left, right] = [&left, &right].map(|lines| lines.get(row).map_or("", String::as_str));

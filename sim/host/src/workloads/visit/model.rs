@@ -275,12 +275,6 @@ impl Model {
         (model, useless)
     }
 
-    /// Whether a list that is cut at the end of a page could explain a difference.
-    pub(super) fn may_be_off_page(&self, difference: &Difference) -> bool {
-        let is_paged = self.reads[&difference.read].paged.contains(&difference.path);
-        is_paged && difference.seen.len() < difference.expected.values.len()
-    }
-
     /// The facts of a read that are judged in some state. `None` if the read is not judged.
     pub(super) fn judged_facts(&self, read: usize, reading: &Reading) -> Option<Facts> {
         let complete = self.reads.get(&read)?.states.iter().filter(|(state, _)| !state.lost_answer);

@@ -7,10 +7,10 @@ use firedrill::orchestrator::ClientCall;
 use super::counters;
 use super::drill::{self, Abandoned};
 use super::learn::{Lesson, SETTLED_AFTER};
-use super::model::State;
-use super::play::{Names, advance};
+use super::model::{Difference, State};
+use super::play::{Names, advance, play};
 use super::race;
-use super::session::Server;
+use super::session::{Server, Session};
 use crate::workloads::io::{Mailbox, Notice, RaceOrder, RaceVerdict, Task, USERS_MAX, join_all};
 
 struct Users<'a> {
@@ -156,16 +156,6 @@ impl Users<'_> {
         }
         server.io.sleep(SETTLED_AFTER).await;
 
-        let state = State::after(plan.writes().len());
-        for session in &sessions {
-            let view = lesson.view(server, session, state, &lesson.needed_reads()).await;
-            let differences = lesson.model.differences(state, &view);
-
-            if let Some(difference) = differences.iter().find(|it| !lesson.model.may_be_off_page(it)) {
-                return Err(format!("{} differs", plan.name(difference.read)));
-            }
-        }
-
         let later_counts = counters::read(server, lesson).await;
         for (counter, (before, after)) in lesson.counters.iter().zip(counts.into_iter().zip(later_counts)) {
             if before.zip(after).is_some_and(|(before, after)| !counter.is_moved_by_visits(after - before, 2))
@@ -173,6 +163,34 @@ impl Users<'_> {
                 return Err(format!("`{}` differs", counter.name()));
             }
         }
-        Ok(())
+
+        let mut differences = Vec::new();
+        for session in &sessions {
+            differences.extend(self.differences(session).await);
+        }
+        if differences.is_empty() {
+            return Ok(());
+        }
+
+        // What a visit lacks even if it is alone, as on a list that is longer than a page, is no disturbance.
+        let alone = play(server, plan, plan.writes().len(), Names::Nowhere)
+            .await
+            .map_err(|_| "a later visit fails")?;
+        server.io.sleep(SETTLED_AFTER).await;
+        let usual = self.differences(&alone.session).await;
+
+        match differences.iter().find(|difference| !usual.contains(difference)) {
+            Some(difference) => Err(format!("{} differs", plan.name(difference.read))),
+            None => Ok(()),
+        }
+    }
+
+    /// How the view of a complete visit differs from the model.
+    async fn differences(&self, session: &Session) -> Vec<Difference> {
+        let Self { server, lesson, .. } = self;
+        let state = State::after(lesson.plan.writes().len());
+
+        let view = lesson.view(server, session, state, &lesson.needed_reads()).await;
+        lesson.model.differences(state, &view)
     }
 }

@@ -281,6 +281,7 @@ impl<'a> Audit<'a> {
     }
 
     fn may_be_off_page(&self, difference: &Difference) -> bool {
-        self.lesson.model.may_be_off_page(difference)
+        let is_paged = self.lesson.model.reads[&difference.read].paged.contains(&difference.path);
+        is_paged && difference.seen.len() < difference.expected.values.len()
     }
 }

@@ -214,32 +214,43 @@ impl Report<'_> {
         owners
     }
 
-    /// The position of a read that the held request has made before the other one began. Statements are known without their values, so
-    /// this prefers a table that the other request has changed, and that the held one changes first when it goes on.
+    /// The position of a read that one request has made before the other could change its result. That is a read of the held request,
+    /// unless the other one has had to wait for it. Statements are known without their values, so this prefers a table that the
+    /// other request changes, and that the reader changes first when it goes on.
     fn stale_read(&self, owners: &[Side]) -> Option<usize> {
         let Outcome { steps, held, .. } = self.outcome;
-        let held = held.as_ref()?.side;
-        let began_at = self.outcome.answer(held.other())?.began_at;
+        let held = held.as_ref()?;
+        let of = |side: Side| (0..steps.len()).filter(move |position| owners[*position] == side);
+
+        let began_at = self.outcome.answer(held.side.other())?.began_at;
+        let reads_of = |side: Side| {
+            of(side)
+                .filter(|position| *position < held.released_at && steps[*position].access.may_read())
+                .collect::<Vec<_>>()
+        };
+        let has_waited =
+            !held.has_ended[held.side.other().index()] && !reads_of(held.side.other()).is_empty();
+        let reader = if has_waited { held.side.other() } else { held.side };
 
         let changes_of = |side: Side| {
-            let later = steps.iter().zip(owners).skip(began_at);
-            later
-                .filter(move |(step, owner)| **owner == side && step.access.may_change())
-                .map(|(step, _)| step)
+            let later = of(side).filter(|position| *position >= began_at).map(|position| &steps[position]);
+            later.filter(|step| step.access.may_change()).collect::<Vec<&Step>>()
         };
-        changes_of(held.other()).next()?;
+        let foreign_changes = changes_of(reader.other());
+        if foreign_changes.is_empty() {
+            return None;
+        }
 
+        let reads = reads_of(reader);
         let read_of = |change: &Step| {
-            let is_contested = changes_of(held.other()).any(|other| other.subject == change.subject);
-            let is_read = |step: &Step| step.access == Access::Read && step.subject == change.subject;
-            if change.subject.is_some() && is_contested {
-                steps[..began_at].iter().rposition(is_read)
-            } else {
-                None
-            }
+            let is_contested =
+                change.subject.is_some() && foreign_changes.iter().any(|it| it.subject == change.subject);
+            let is_read = |read: &&usize| {
+                steps[**read].access == Access::Read && steps[**read].subject == change.subject
+            };
+            if is_contested { reads.iter().rfind(is_read) } else { None }
         };
-        let last_read = || steps[..began_at].iter().rposition(|step| step.access.may_read());
-        changes_of(held).find_map(read_of).or_else(last_read)
+        changes_of(reader).into_iter().find_map(read_of).or(reads.last()).copied()
     }
 
     fn steps(&self, marks_stale_read: bool) -> Vec<RaceStep> {
@@ -269,6 +280,10 @@ impl Report<'_> {
             // An embedded database takes several locks for each statement.
             let is_shown = |step: &&Step| step.is_exchange() || step.access != Access::Control;
             if let Some(step) = steps.get(position).filter(is_shown) {
+                let is_repeated = |last: &mut RaceStep| {
+                    last.side == owners[position] && last.text == step.text && !last.is_stale
+                };
+                shown.pop_if(|last| !step.is_exchange() && is_repeated(last));
                 shown.push(RaceStep {
                     side: owners[position],
                     text: step.text.clone(),

@@ -1,0 +1,78 @@
+"""A pin board that keeps its data in memory, and has no locks. Each change first writes a line to a file."""
+
+import json
+import sys
+import time
+from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
+
+OPTIONS = set(sys.argv[1:])
+board = {"pins": {}, "votes": 0, "jobs": [], "draft": None}
+
+
+def note(line):
+    with open("board.log", "a") as log:
+        print(line, file=log)
+
+
+def patch(name, fields):
+    before = board["pins"][name]
+    note(name)
+
+    is_contested = board["pins"][name] is not before
+    if not OPTIONS:
+        board["pins"][name] = before | fields
+    elif not (is_contested and "error-before" in OPTIONS):
+        board["pins"][name] = board["pins"][name] | fields
+    return (500 if is_contested and OPTIONS else 200), {}
+
+
+def add_slowly(key, amount):
+    before = board[key]
+    time.sleep(0.02)
+    board[key] = before + amount
+    return 200, {}
+
+
+def route(method, path, body):
+    pins = board["pins"]
+    match [method, *path]:
+        case ["PUT", "pins", name]:
+            pins[name] = body
+            return 200, {}
+        case ["PATCH", "pins", name] if name in pins:
+            return patch(name, body)
+        case ["DELETE", "pins", name] if name in pins:
+            note(name)
+            pins.pop(name, None)
+            return 200, {}
+        case ["GET", "pins", name] if name in pins:
+            return 200, pins[name]
+        case ["POST", "votes"]:
+            return add_slowly("votes", 1)
+        case ["POST", "jobs", job]:
+            return add_slowly("jobs", [job])
+        case ["POST", "draft"]:
+            board["draft"] = body["title"]
+            return 200, {}
+        case ["POST", "draft", "pin"]:
+            pins[board["draft"]] = {"title": board["draft"]}
+            return 200, {}
+        case ["GET", "pins"]:
+            return 200, list(pins.values())
+        case ["GET", "votes" | "jobs" as key]:
+            return 200, {key: board[key]}
+    return 404, {}
+
+
+class Handler(BaseHTTPRequestHandler):
+    def handle_request(self):
+        body = json.loads(self.rfile.read(int(self.headers["Content-Length"] or 0)) or "{}")
+        status, answer = route(self.command, self.path.split("/")[1:], body)
+
+        text = json.dumps(answer)
+        self.wfile.write(f"HTTP/1.0 {status} -\r\nContent-Length: {len(text)}\r\n\r\n{text}".encode())
+
+    do_GET = do_POST = do_PUT = do_PATCH = do_DELETE = handle_request
+
+
+ThreadingHTTPServer(("", 8000), Handler).serve_forever()
