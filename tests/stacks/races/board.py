@@ -37,6 +37,7 @@ def route(method, path, body):
     pins = board["pins"]
     match [method, *path]:
         case ["PUT", "pins", name]:
+            note(name)
             pins[name] = body
             return 200, {}
         case ["PATCH", "pins", name] if name in pins:
@@ -55,10 +56,10 @@ def route(method, path, body):
             board["draft"] = body["title"]
             return 200, {}
         case ["POST", "draft", "pin"]:
-            pins[board["draft"]] = {"title": board["draft"]}
+            pins[board["draft"]] = {"x": 0}
             return 200, {}
         case ["GET", "pins"]:
-            return 200, list(pins.values())
+            return 200, pins
         case ["GET", "votes" | "jobs" as key]:
             return 200, {key: board[key]}
     return 404, {}

@@ -234,3 +234,19 @@ fn several_users_submit_jobs_at_the_same_time() {
         assert_has(&stack(&["overlap = 2"]).run(1)["violation"]["invariant"], "no job is lost");
     }
 }
+
+#[tier::ci]
+#[test]
+fn a_round_stays_short_with_many_writes_and_says_how_many_pairs_remain() {
+    let pins = "for x in $(seq 14); do curl -sf -X PUT web:8000/pins/p$x --json '{\"x\": 1}'; done\ncurl -sf web:8000/pins";
+    let (_, out, _) = board("", pins, &[]).call("fuzz stack.toml --seeds 0..17");
+
+    let out = out.split_whitespace().collect::<Vec<_>>().join(" ");
+    for part in [
+        "partly tried, 8 of 91 points",
+        "round of 17 seeds",
+        "Pairs of requests that remain to be raced: 105.",
+    ] {
+        assert!(out.contains(part), "{part} is not in {out}");
+    }
+}

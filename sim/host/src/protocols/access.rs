@@ -8,10 +8,10 @@ use super::exchange::{Protocol, Request};
 
 const HTTP_READS: &[&str] = &["GET", "HEAD", "OPTIONS"];
 
-const SQL_READS: &[&str] = &["SELECT", "FETCH", "TABLE", "VALUES"];
+const SQL_READS: &[&str] = &["SELECT", "WITH", "FETCH", "TABLE", "VALUES"];
 const SQL_CHANGES: &[&str] = &["INSERT", "UPDATE", "DELETE", "MERGE", "COPY", "TRUNCATE", "COMMIT", "END"];
 /// These may do either.
-const SQL_UNKNOWN: &[&str] = &["WITH", "CALL", "DO", "EXECUTE"];
+const SQL_UNKNOWN: &[&str] = &["CALL", "DO", "EXECUTE"];
 /// The name of a table follows one of these words.
 const BEFORE_TABLE: &[&str] = &["FROM", "INTO", "UPDATE"];
 
@@ -42,13 +42,15 @@ fn is_one_of(word: &str, words: &[&str]) -> bool {
 impl Access {
     pub(crate) fn of(request: &Request) -> Self {
         let command = request.kind.split([' ', ';']).next().unwrap_or_default();
-        let is = |words| is_one_of(command, words);
+        let is = |words: &[&str]| is_one_of(command, words);
+        let has_change = || request.kind.split([' ', '(']).any(|word| is_one_of(word, SQL_CHANGES));
 
         match request.protocol {
             Protocol::Http if is(HTTP_READS) => Self::Read,
             Protocol::Http | Protocol::Bytes => Self::Unknown,
 
             Protocol::Postgres if is(SQL_UNKNOWN) || request.kind.contains("; ") => Self::Unknown,
+            Protocol::Postgres if is(&["WITH"]) && has_change() => Self::Unknown,
             Protocol::Postgres if is(SQL_READS) => Self::Read,
             Protocol::Postgres if is(SQL_CHANGES) => Self::Change,
             Protocol::Postgres => Self::Control,

@@ -68,6 +68,9 @@ pub(crate) struct Cell {
     /// Its points in words, by position.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     point_names: Vec<String>,
+    /// Whether those points are pairs of requests.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    has_races: bool,
     /// Why the file rules it out.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     obstacle: Option<String>,
@@ -440,6 +443,7 @@ impl Survival {
             points: Some(plan.points).filter(|points| *points > 0),
             tried_points: BTreeSet::new(),
             point_names: rota.point_names(plan),
+            has_races: plan.has_races(),
             obstacle: plan.obstacle.map(str::to_owned),
             unnoticed: None,
             spared_sharer: plan.spared_sharer.clone(),

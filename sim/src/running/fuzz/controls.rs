@@ -14,7 +14,6 @@ use super::draw::at;
 use super::draw::millis;
 use super::rota::{CellPlan, Group, Rota};
 use super::settings::clients;
-use super::situations::Course;
 use super::stack::{bring_back, offered};
 use super::survey::{OBSERVED_MAX, Phase};
 use crate::model::file::Table;
@@ -75,7 +74,7 @@ impl<'a> Rota<'a> {
         }
 
         // A race is compared with its own serial orders, so it depends on no other check.
-        if let Course::Race(_) = cell.course() {
+        if cell.has_races() {
             return Vec::new();
         }
 

@@ -66,6 +66,10 @@ impl CellPlan {
         }
     }
 
+    pub(crate) const fn has_races(&self) -> bool {
+        matches!(self.situation.course, Course::Race(_))
+    }
+
     pub(super) const fn course(&self) -> Course {
         if self.on_links.is_some() { Course::AtWork } else { self.situation.course }
     }
@@ -408,7 +412,7 @@ impl<'a> Rota<'a> {
         let Some(survey) = self.survey.filter(|_| cell.points > 0) else { return Vec::new() };
 
         let concern = cell.concern;
-        let mut names: Vec<String> = if cell.course().is_concurrency() {
+        let mut names: Vec<String> = if cell.has_races() {
             self.races(cell.course()).iter().map(Race::describe).collect()
         } else if concern == Concern::RareCalls {
             survey.rare_points_of(&cell.hosts).iter().map(|point| point.describe(self.like)).collect()

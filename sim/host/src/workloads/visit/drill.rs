@@ -101,15 +101,18 @@ pub(super) async fn visit(server: &Server<'_>, lesson: &Lesson) -> Option<Abando
     (!visit.acknowledged.is_empty() || visit.unknown.is_some()).then_some(visit)
 }
 
-/// Pauses between two requests. A request takes far less time than a pause, so several users overlap only if they go on together.
+/// Pauses between two requests. Several users pause longer, so that together they make the load of one. A request takes far less time
+/// than a pause, so they overlap only if they all go on at the same beat.
 pub(super) async fn pause(server: &Server<'_>, time: Duration) {
     let io = server.io;
-    let has_company = io.mailbox().further_users > 0;
+    let further_users = io.mailbox().further_users as u32;
+    if further_users == 0 {
+        return io.idle(time).await;
+    }
 
-    let beat_us = micros(server.every / 2).max(1);
+    let beat_us = micros(server.every * (further_users + 1)).max(1);
     let ends_us = io.drill_time().after(time).as_micros();
-    let to_beat = Duration::from_micros(ends_us.next_multiple_of(beat_us) - ends_us);
-    io.idle(if has_company { time + to_beat } else { time }).await;
+    io.idle(time + Duration::from_micros(ends_us.next_multiple_of(beat_us) - ends_us)).await;
 }
 
 /// Later requests can do without the answer to a read, unless they take a value from it.

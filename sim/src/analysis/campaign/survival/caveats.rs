@@ -32,6 +32,15 @@ impl Survival {
                 self.round
             ));
         }
+        let of_races = self
+            .cells
+            .iter()
+            .filter(|cell| cell.has_races && cell.counts.standing() == Standing::PartlyTried);
+        let remaining: usize =
+            of_races.map(|cell| cell.points.unwrap_or_default() - cell.tried_points.len()).sum();
+        if remaining > 0 {
+            caveats.push(format!("Pairs of requests that remain to be raced: {remaining}."));
+        }
         if self.pairs > 0 {
             let tried = self.tried_pairs.len();
             let rest = if tried < self.pairs {

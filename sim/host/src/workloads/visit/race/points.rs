@@ -5,6 +5,9 @@ use crate::protocols::Access;
 
 /// Each point costs a copy of the run, both requests and all reads. A request of an ORM can have hundreds of steps.
 const POINTS_MAX: usize = 12;
+/// The points between two reads rarely matter. They fill a short list up to this length, and a longer one gets this many of them.
+const FILLED_TO: usize = 8;
+const UNLIKELY_MIN: usize = 2;
 
 pub(super) struct Points {
     pub(super) chosen: Vec<Point>,
@@ -40,14 +43,17 @@ pub(super) fn choose(steps: &[Step], offset: usize) -> Points {
     }
     ranked.sort_by_key(|(rank, _)| *rank);
 
-    let left_out = ranked.len().saturating_sub(POINTS_MAX);
+    let likely = ranked.partition_point(|(rank, _)| *rank < Rank::Other);
+    let count = (likely + UNLIKELY_MIN).clamp(FILLED_TO, POINTS_MAX);
+
+    let left_out = ranked.len().saturating_sub(count);
     if left_out > 0 {
-        let (cut_rank, _) = ranked[POINTS_MAX];
+        let (cut_rank, _) = ranked[count];
         let first = ranked.partition_point(|(rank, _)| *rank < cut_rank);
         let rest = &mut ranked[first..];
         rest.rotate_left(offset % rest.len());
     }
-    Points { chosen: ranked.into_iter().take(POINTS_MAX).map(|(_, point)| point).collect(), left_out }
+    Points { chosen: ranked.into_iter().take(count).map(|(_, point)| point).collect(), left_out }
 }
 
 /// The rank of a hold just before the step at `next`, which may be the end of the request.
@@ -106,7 +112,7 @@ mod tests {
 
         let choices: Vec<Vec<Point>> = (0..40).map(|offset| choose(&steps, offset).chosen).collect();
 
-        assert!(choices.iter().all(|chosen| chosen.len() == POINTS_MAX && chosen[0] == Point::After(39)));
+        assert!(choices.iter().all(|chosen| chosen.len() == FILLED_TO && chosen[0] == Point::After(39)));
         assert!((0..41).all(|step| choices.iter().any(|chosen| chosen.contains(&Point::After(step)))));
     }
 }
