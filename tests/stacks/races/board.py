@@ -1,12 +1,15 @@
-"""A pin board that keeps its data in memory, and has no locks. Each change first writes a line to a file."""
+"""A pin board that keeps its data in memory, and has too few locks. Each change first writes a line to a file."""
 
 import json
 import sys
+import threading
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 OPTIONS = set(sys.argv[1:])
 board = {"pins": {}, "votes": 0, "jobs": [], "draft": None}
+wallets = []
+locks = {"create": threading.Lock(), "pay": threading.Lock(), "refund": threading.Lock()}
 
 
 def note(line):
@@ -31,6 +34,36 @@ def add_slowly(key, amount):
     time.sleep(0.02)
     board[key] = before + amount
     return 200, {}
+
+
+def use_wallet(path):
+    """Each kind of write excludes only its own kind."""
+    match path:
+        case []:
+            with locks["create"]:
+                wallets.append({"balance": 100, "payments": []})
+                return 200, {"id": 999 + len(wallets)}
+        case [wallet, "payments"]:
+            wallet = wallets[int(wallet) - 1000]
+            with locks["pay"]:
+                add_to_balance(wallet, -10)
+                wallet["payments"].append("paid")
+                return 200, {"id": 4999 + len(wallet["payments"])}
+        case [wallet, "payments", payment, "refund"]:
+            wallet = wallets[int(wallet) - 1000]
+            with locks["refund"]:
+                if wallet["payments"][int(payment) - 5000] != "paid":
+                    return 409, {}
+                add_to_balance(wallet, 10)
+                wallet["payments"][int(payment) - 5000] = "refunded"
+                return 200, {}
+    return 404, {}
+
+
+def add_to_balance(wallet, amount):
+    before = wallet["balance"]
+    note(amount)
+    wallet["balance"] = before + amount
 
 
 def route(method, path, body):
@@ -58,6 +91,10 @@ def route(method, path, body):
         case ["POST", "draft", "pin"]:
             pins[board["draft"]] = {"x": 0}
             return 200, {}
+        case ["POST", "wallets", *rest]:
+            return use_wallet(rest)
+        case ["GET", "wallets", wallet]:
+            return 200, {"balance": wallets[int(wallet) - 1000]["balance"]}
         case ["GET", "pins"]:
             return 200, pins
         case ["GET", "votes" | "jobs" as key]:

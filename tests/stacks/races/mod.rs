@@ -134,6 +134,14 @@ fn one_worker_leaves_a_race_untried_until_a_second_replica_takes_the_other_reque
 
 #[tier::ci]
 #[test]
+fn a_timeout_that_ends_during_the_hold_is_no_race() {
+    let run = with_steps(ward("impatient", &["thanks"]), &[THANKS]).run(0);
+
+    assert!(warnings(&run).contains("a timeout of the service ends before the hold"), "{}", warnings(&run));
+}
+
+#[tier::ci]
+#[test]
 fn a_thread_is_held_at_a_file_operation_of_an_embedded_database() {
     let on_sqlite = |options| {
         with_steps(edited(ward(options, &["thanks"]), "ward.py redis", "ward.py sqlite"), &[THANKS])
@@ -152,6 +160,13 @@ fn board(options: &str, visit: &str, steps: &[&str]) -> Stack {
     let stack = Stack::new(&format!("visit.command = 'sh -e visit.sh'\n{service}\nfaults = ['race']\n"));
     with_steps(stack.with("board.py", BOARD).with("visit.sh", visit), steps)
 }
+
+const WALLET: &str = r#"
+    wallet=web:8000/wallets/$(curl -sf -X POST web:8000/wallets | tr -dc 0-9)
+    payment=$(curl -sf -X POST $wallet/payments | tr -dc 0-9)
+    curl -sf -X POST $wallet/payments/$payment/refund
+    curl -sf $wallet
+"#;
 
 const PIN: &str = r#"
     curl -sf -X PUT web:8000/pins/lunch --json '{"x": 1, "y": 1}'
@@ -172,6 +187,18 @@ fn a_recording_of_writes_alone_is_judged_by_their_urls() {
 
 #[tier::ci]
 #[test]
+fn a_write_that_needs_another_meets_its_repetition() {
+    let report = board("", WALLET, &[]).json("fuzz stack.toml --seeds 0..12 --shrink-for 0s", 1);
+
+    let [failed] = &report["failures"].as_array().unwrap()[..] else { panic!("{report}") };
+    assert_has(
+        &failed["identity"],
+        "POST /wallets/*/payments and POST /wallets/*/payments/*/refund, balance",
+    );
+}
+
+#[tier::ci]
+#[test]
 fn a_server_error_is_allowed_only_without_an_effect() {
     let patches = "race = { first = 'PATCH /pins/*', second_nth = 2 }";
 
@@ -188,8 +215,13 @@ fn a_race_that_cannot_be_played_is_no_pass() {
     let misspelt = board("", PIN, &["race = 'PATCH /pin'"]).run(4);
     assert!(warnings(&misspelt).contains("write one of `DELETE /pins/*`"), "{}", warnings(&misspelt));
 
-    let dependent = board("", PIN, &["race = { first = 'PUT /pins/*', second = 'PATCH /pins/*' }"]).run(4);
+    let dependent =
+        board("", WALLET, &["race = { first = 'POST /wallets', second = 'GET /wallets/*' }"]).run(4);
     assert!(warnings(&dependent).contains("needs what request 1"), "{}", warnings(&dependent));
+
+    let (code, out, err) =
+        board("", PIN, &["race = ['PUT /pins/*', 'PATCH /pins/*']"]).call("run stack.toml");
+    assert!(code == 2 && format!("{out}{err}").contains("race = { first ="), "{out}{err}");
 }
 
 #[test]

@@ -19,10 +19,21 @@ def create(store, name):
     return 201, {"id": store.add_ward(name, FACTS, "check-then-insert" not in OPTIONS)}
 
 
+def add_impatiently(ward):
+    """Has no race, but repeats its increment if the reply takes 50 ms."""
+    try:
+        Redis(timeout=0.05).add(ward, "thanks", 1)
+    except TimeoutError:
+        Redis().add(ward, "thanks", 1)
+
+
 def thank(store, ward):
     if "process-lock" in OPTIONS:
         with thanks_lock:
             store.put(ward, "thanks", store.get(ward, "thanks") + 1)
+    elif "impatient" in OPTIONS:
+        with thanks_lock:
+            add_impatiently(ward)
     elif "lost-update" in OPTIONS:
         store.put(ward, "thanks", store.get(ward, "thanks") + 1)
     else:

@@ -13,8 +13,8 @@ class Conflict(Exception):
 
 
 class Redis:
-    def __init__(self, host="db"):
-        self.peer = socket.create_connection((host, 6379), timeout=5)
+    def __init__(self, host="db", timeout=5):
+        self.peer = socket.create_connection((host, 6379), timeout=timeout)
         self.replies = self.peer.makefile("rb")
 
     def call(self, *words):

@@ -191,7 +191,7 @@ pub(crate) const VERBS: &[Verb] = &[
     },
     Verb {
         name: "overlap",
-        keys: &[need(USERS, Kind::count(2, USERS_MAX as u64), "The number of users.")],
+        keys: &[need(USERS, Kind::count(2, USERS_MAX as u64), "The number of users, from 2 to 8.")],
         words: "overlap of {users} users",
         example: "overlap = 2",
         doc: "Lets several users of `[visit]` and `[jobs]` work at the same time.",

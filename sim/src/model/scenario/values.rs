@@ -33,7 +33,10 @@ pub fn action(
     problems: &mut Problems,
 ) -> Option<Action> {
     let before = problems.len();
-    let alone = verb.alone();
+
+    // A list in the place of one text is most likely meant for several keys, so the example helps more than the type of that text.
+    let is_list = matches!(entry.node.value, Written::List(_)) && verb.keys.len() > 1;
+    let alone = verb.alone().filter(|key| !(is_list && matches!(key.kind.form, Form::Text)));
     let is_flag = alone.is_some_and(|key| matches!(key.kind.form, Form::Flag));
     let fields = match (&entry.node.value, alone) {
         (Written::Table(table), _) if !is_flag => {

@@ -124,7 +124,14 @@ fn pairs(survey: &Survey, learned: &Learned, pairing: Pairing) -> Vec<[usize; 2]
         match pairing {
             Pairing::Twice | Pairing::TwoVisits => pairs.push([write, write]),
             Pairing::TwoWrites => {
-                let others = writes().filter(|other| *other > write && !needs(*other, write));
+                // A write that uses the object of another can only meet a repetition of that. This matters if both also change
+                // something older, such as a balance.
+                let share_older = |other: usize| {
+                    let mut reads = requests[write].shown_by.iter();
+                    reads.any(|read| requests[other].shown_by.contains(read) && !needs(read - 1, write))
+                };
+                let others =
+                    writes().filter(|other| *other > write && (!needs(*other, write) || share_older(*other)));
                 pairs.extend(others.map(|other| [write, other]));
             }
             Pairing::ReadAndWrite => {
@@ -138,7 +145,7 @@ fn pairs(survey: &Survey, learned: &Learned, pairing: Pairing) -> Vec<[usize; 2]
 
     let likelihood =
         |pair: [usize; 2]| likelihood(survey, learned, pairing, pair.map(|position| &requests[position]));
-    pairs.order_by_key(|pair| Reverse(likelihood(*pair)));
+    pairs.order_by_key(|pair| (needs(pair[1], pair[0]), Reverse(likelihood(*pair))));
     pairs
 }
 

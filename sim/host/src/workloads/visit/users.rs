@@ -68,9 +68,8 @@ impl Users<'_> {
                 return;
             }
             if std::mem::take(&mut is_late) {
-                for _ in 0..io.draw(1, self.lesson.plan.requests.len() as u64).await {
-                    drill::pause(self.server, self.server.every).await;
-                }
+                let requests = io.draw(1, self.lesson.plan.requests.len() as u64).await;
+                drill::pause(self.server, self.server.every * requests as u32).await;
                 continue;
             }
 

@@ -142,32 +142,46 @@ impl<'a> Judge<'a> {
         trial: Trial,
         outcome: &Outcome,
     ) -> Result<Option<String>, Box<Failure>> {
-        let fail = |outcome: &Outcome, anomaly| {
-            Box::new(
-                Report { pair: self.pair, order: trial.order, outcome, serial: &self.serial }
-                    .failure(anomaly),
-            )
-        };
-
-        if outcome.answers.iter().flatten().any(|answer| answer.fate == Fate::TimedOut) {
-            return Err(fail(outcome, Anomaly::Hang));
-        }
-        let Some(mismatches) = self.explain(outcome, self.reads_after).await else {
+        let Some((shown, anomaly)) = self.find_anomaly(trial, outcome).await else {
             return Ok(self.warning(outcome));
         };
+
+        // The delay alone may break the request, if it has a short timeout. That would take a slow network, and is no race.
+        if let (Order::Interleaved { held, point, .. }, Some(hold)) = (trial.order, outcome.held) {
+            let control = self.trial(Order::Delayed { held, point, time: hold.lasted });
+            if let Some(delayed) = self.pair.play_in_copy(control).await
+                && self.find_anomaly(control, &delayed).await.is_some()
+            {
+                let name = self.pair.name(held);
+                return Ok(Some(format!(
+                    "a point of {name} is not judged, as a timeout of the service ends before the hold"
+                )));
+            }
+        }
+
+        let report = Report { pair: self.pair, order: trial.order, outcome: &shown, serial: &self.serial };
+        Err(Box::new(report.failure(anomaly)))
+    }
+
+    /// What is wrong with a trial, and the outcome that shows it.
+    async fn find_anomaly(&self, trial: Trial, outcome: &Outcome) -> Option<(Outcome, Anomaly)> {
+        if outcome.answers.iter().flatten().any(|answer| answer.fate == Fate::TimedOut) {
+            return Some((outcome.clone(), Anomaly::Hang));
+        }
+
+        let mismatches = self.explain(outcome, self.reads_after).await?;
         if mismatches.is_empty() {
-            return Err(fail(outcome, Anomaly::Accepted));
+            return Some((outcome.clone(), Anomaly::Accepted));
         }
 
         // A worker or the expiry of a cache may still repair the difference.
         let settles_within = self.pair.order.settles_within;
         let later = self.pair.play_in_copy(Trial { reads_after: Some(settles_within), ..trial }).await;
-        let Some(later) = later else { return Err(fail(outcome, Anomaly::Reads(mismatches))) };
+        let Some(later) = later else { return Some((outcome.clone(), Anomaly::Reads(mismatches))) };
 
-        match self.explain(&later, settles_within).await {
-            Some(mismatches) if !mismatches.is_empty() => Err(fail(&later, Anomaly::Reads(mismatches))),
-            Some(_) | None => Ok(self.warning(outcome)),
-        }
+        let mismatches = self.explain(&later, settles_within).await?;
+        let anomaly = if mismatches.is_empty() { Anomaly::Accepted } else { Anomaly::Reads(mismatches) };
+        Some((later, anomaly))
     }
 
     /// `None` if a serial order explains the outcome. Otherwise, those orders whose answers fit and whose reads do not.

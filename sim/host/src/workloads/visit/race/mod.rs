@@ -74,7 +74,7 @@ pub(super) async fn play<'a>(
     };
 
     let mut verdict = RaceVerdict::Unplayable("the run has ended in the visit before it".to_owned());
-    for placement in Placement::all(&lesson.plan, requests) {
+    for placement in Placement::all(&lesson.plan, requests, order.race.has_two_visits) {
         let work = async {
             match prepare(placement).await {
                 Ok(pair) => try_variants(&pair).await,
@@ -122,7 +122,8 @@ fn find(plan: &Plan, NamedRequest { label, nth }: &NamedRequest) -> Result<usize
     }
     let found = namesakes.get(*nth as usize - 1).copied();
     found.ok_or_else(|| {
-        format!("the visit has `{label}` only {} of {nth} times; name an earlier one", namesakes.len())
+        let count = namesakes.len();
+        format!("the step names `{label}` number {nth}, but the last one in the visit is number {count}")
     })
 }
 

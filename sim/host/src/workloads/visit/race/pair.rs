@@ -19,18 +19,25 @@ pub(super) enum Placement {
     Early,
     /// The earlier write is put off, with the requests that need it.
     Late,
+    /// The visit goes on as recorded, and the earlier write is sent a second time, as a new payment during the refund of the last one.
+    Repeated,
 }
 
 impl Placement {
     /// The placements to try, until the requests are accepted in one.
-    pub(super) fn all(plan: &Plan, requests: [usize; 2]) -> Vec<Self> {
-        let between = requests[0].min(requests[1]) + 1..requests[0].max(requests[1]);
-        let are_writes = requests.iter().all(|index| plan.requests[*index].is_write);
+    pub(super) fn all(plan: &Plan, requests: [usize; 2], has_two_visits: bool) -> Vec<Self> {
+        let earlier = requests[0].min(requests[1]);
+        let later = requests[0].max(requests[1]);
+        let is_write = |index: usize| plan.requests[index].is_write;
 
-        if are_writes && between.into_iter().any(|index| plan.requests[index].is_write) {
-            vec![Self::Early, Self::Late]
-        } else {
+        if has_two_visits || earlier == later || !is_write(earlier) || !is_write(later) {
             vec![Self::Early]
+        } else if plan.needs(later).contains(&earlier) {
+            vec![Self::Repeated]
+        } else if (earlier + 1..later).any(is_write) {
+            vec![Self::Early, Self::Late, Self::Repeated]
+        } else {
+            vec![Self::Early, Self::Repeated]
         }
     }
 }
@@ -77,7 +84,7 @@ impl<'a> Pair<'a> {
             play_requests(server, plan, (0..=write).collect(), has_read).await?;
         }
 
-        let sessions = if order.race.has_two_visits {
+        let mut sessions = if order.race.has_two_visits {
             let [first, second] = requests.map(|index| (0..index).collect());
             [
                 play_requests(server, plan, first, has_read).await?,
@@ -89,6 +96,10 @@ impl<'a> Pair<'a> {
                     .await?;
             [session.clone(), session]
         };
+
+        if placement == Placement::Repeated {
+            sessions[usize::from(requests[1] == write)].renew_idempotency_keys(server);
+        }
 
         if (0..2).any(|side| sessions[side].render(plan, requests[side]).is_none()) {
             return Err("a request lacks a value that an answer gives".to_owned());
@@ -167,15 +178,16 @@ fn requests_before(
 ) -> Result<Vec<usize>, String> {
     let last = requests[0].max(requests[1]);
     let needed = plan.needs(last);
-    if needed.contains(&write) {
+    if needed.contains(&write) && placement != Placement::Repeated {
         return Err(format!("{} needs what {} creates", plan.name(last), plan.name(write)));
     }
 
     let is_sent = |index: &usize| match placement {
-        Placement::Early => needed.contains(index),
-        Placement::Late => !plan.needs(*index).contains(&write),
+        Placement::Early => *index != write && needed.contains(index),
+        Placement::Late => *index != write && !plan.needs(*index).contains(&write),
+        Placement::Repeated => true,
     };
-    Ok((0..write).chain((write + 1..last).filter(is_sent)).collect())
+    Ok((0..write).chain((write..last).filter(is_sent)).collect())
 }
 
 /// Plays these requests of a new visit. With `keeps_caches_cold`, it leaves out the reads that give nothing to later requests.

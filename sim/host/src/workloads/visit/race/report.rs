@@ -98,12 +98,14 @@ impl Report<'_> {
 
     /// As few facts as possible that tell the trial from each of these orders.
     fn telling_facts<'m>(&self, mismatches: &'m [Mismatch]) -> Vec<&'m Fact> {
-        // With another status, all other facts of that read differ too. Else the fields that the visit has written say most.
+        // With another status, all other facts of that read differ too. Else the visit's own names and fields say most.
+        let has_name = |fact: &Fact| fact.values(&self.outcome.views).iter().any(|value| value.contains(TAG));
         let priority = |fact: &&Fact| match fact {
             Fact::Read { path, .. } if path == STATUS => 0,
-            Fact::Read { read, path, .. } if self.pair.lesson.model.reads[read].written.contains(path) => 1,
-            Fact::Counter(_) => 2,
-            Fact::Read { .. } => 3,
+            Fact::Read { .. } if has_name(fact) => 1,
+            Fact::Read { read, path, .. } if self.pair.lesson.model.reads[read].written.contains(path) => 2,
+            Fact::Counter(_) => 3,
+            Fact::Read { .. } => 4,
         };
 
         let is_common = |fact: &&Fact| mismatches.iter().all(|mismatch| mismatch.facts.contains(*fact));
@@ -300,7 +302,7 @@ fn name_of(order: Order) -> String {
         Order::Serial(first) => format!("{}, then {}", first.name(), first.other().name()),
         Order::Only(side) => format!("only {}", side.name()),
         Order::Neither => "neither".to_owned(),
-        Order::Interleaved { .. } | Order::Together => "at once".to_owned(),
+        Order::Interleaved { .. } | Order::Delayed { .. } | Order::Together => "at once".to_owned(),
     }
 }
 

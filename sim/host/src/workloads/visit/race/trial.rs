@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::pair::Pair;
 use crate::interleaving::{Lane, Point, Step};
-use crate::workloads::io::{NoAnswer, join_all};
+use crate::workloads::io::{NoAnswer, Task, join_all};
 use crate::workloads::visit::counters::{self, names_sequence};
 use crate::workloads::visit::model::{Facts, State};
 use crate::workloads::visit::play::{MismatchKind, Names, compare, play};
@@ -32,8 +32,23 @@ pub(super) enum Order {
         point: Point,
         limit: Duration,
     },
+    /// This request is held for `time`, and the other one follows when it has ended.
+    Delayed {
+        held: Side,
+        point: Point,
+        time: Duration,
+    },
     /// Both are sent at the same moment, and neither is held.
     Together,
+}
+
+impl Order {
+    const fn point(self) -> Option<Point> {
+        match self {
+            Self::Interleaved { point, .. } | Self::Delayed { point, .. } => Some(point),
+            Self::Serial(_) | Self::Only(_) | Self::Neither | Self::Together => None,
+        }
+    }
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -89,6 +104,7 @@ pub(super) struct Views {
 pub(super) struct Held {
     pub(super) side: Side,
     lane: Lane,
+    pub(super) lasted: Duration,
     /// How many steps the trace had at the release.
     pub(super) released_at: usize,
     /// The requests that had ended by then.
@@ -178,8 +194,7 @@ impl Pair<'_> {
 
         let flight =
             Flight { pair: self, sessions: RefCell::new(self.sessions.clone()), answers: RefCell::default() };
-        let point = if let Order::Interleaved { point, .. } = trial.order { Some(point) } else { None };
-        self.order.interleaving.begin(point);
+        self.order.interleaving.begin(trial.order.point());
         let held = flight.fly(trial.order).await;
 
         let steps = self.order.interleaving.end();
@@ -273,32 +288,42 @@ impl Flight<'_> {
                 ])
                 .await;
             }
-            Order::Interleaved { held, limit, .. } => return self.interleave(held, limit, contended).await,
+            Order::Interleaved { held, limit, .. } => {
+                return self.hold(held, limit, Box::pin(self.send(held.other(), contended))).await;
+            }
+            Order::Delayed { held, time, .. } => {
+                self.hold(held, time, Box::pin(async {})).await;
+                self.send(held.other(), usual).await;
+            }
         }
         None
     }
 
-    async fn interleave(&self, side: Side, limit: Duration, timeout: Duration) -> Option<Held> {
+    /// Sends a request, and begins `meanwhile` when that is held or has ended. The hold ends with the other request, or after `limit`.
+    async fn hold(&self, side: Side, limit: Duration, meanwhile: Task<'_>) -> Option<Held> {
         let io = self.pair.server.io;
         let interleaving = &self.pair.order.interleaving;
         let has_ended = |side: Side| self.answers.borrow()[side.index()].is_some();
         let held = Cell::new(None);
 
-        let release = async || {
+        let release = async {
             let Some(lane) = interleaving.held_lane() else { return interleaving.release() };
+            let since = io.now();
             io.print(format!("{} is held", side.name()));
             io.sleep_unless(limit, || has_ended(side.other())).await;
 
+            let lasted = io.now().since(since);
             let released_at = interleaving.count_steps();
-            held.set(Some(Held { side, lane, released_at, has_ended: Side::BOTH.map(has_ended) }));
+            held.set(Some(Held { side, lane, lasted, released_at, has_ended: Side::BOTH.map(has_ended) }));
             interleaving.release();
             io.print(format!("{} is released", side.name()));
         };
         let overtake = async {
             io.until(|_| (interleaving.held_lane().is_some() || has_ended(side)).then_some(())).await;
-            join_all(vec![Box::pin(release()), Box::pin(self.send(side.other(), timeout))]).await;
+            join_all(vec![Box::pin(release), meanwhile]).await;
         };
 
+        let timeout = self.pair.order.recovers_within;
         join_all(vec![Box::pin(self.send(side, timeout)), Box::pin(overtake)]).await;
         held.get()
     }
