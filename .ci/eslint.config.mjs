@@ -10,4 +10,5 @@ export default [
     files: ["sim/host/benches/bugs/**"],
     languageOptions: { sourceType: "commonjs", globals: { console: "readonly", process: "readonly" } },
   },
+  { files: ["sim/host/benches/bugs/**/*.mjs"], languageOptions: { sourceType: "module", globals: { URL: "readonly" } } },
 ];

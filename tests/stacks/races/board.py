@@ -1,6 +1,7 @@
 """A pin board that keeps its data in memory, and has too few locks. Each change first writes a line to a file."""
 
 import json
+import secrets
 import sys
 import threading
 import time
@@ -9,6 +10,7 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 OPTIONS = set(sys.argv[1:])
 board = {"pins": {}, "votes": 0, "jobs": [], "draft": None}
 wallets = []
+links = {}
 locks = {"create": threading.Lock(), "pay": threading.Lock(), "refund": threading.Lock()}
 
 
@@ -66,6 +68,14 @@ def add_to_balance(wallet, amount):
     wallet["balance"] = before + amount
 
 
+def sign_in(token):
+    if links[token]["sessions"]:
+        return 403, {}
+    note(token)
+    links[token]["sessions"] += 1
+    return 302, {}
+
+
 def route(method, path, body):
     pins = board["pins"]
     match [method, *path]:
@@ -95,6 +105,14 @@ def route(method, path, body):
             return use_wallet(rest)
         case ["GET", "wallets", wallet]:
             return 200, {"balance": wallets[int(wallet) - 1000]["balance"]}
+        case ["POST", "links"]:
+            token = secrets.token_hex(16)
+            links[token] = {"sessions": 0}
+            return 200, {"token": token}
+        case ["GET", "links", token] if token in links:
+            return 200, links[token]
+        case ["GET", link] if link.startswith("enter?token="):
+            return sign_in(link.removeprefix("enter?token="))
         case ["GET", "pins"]:
             return 200, pins
         case ["GET", "votes" | "jobs" as key]:
@@ -108,7 +126,8 @@ class Handler(BaseHTTPRequestHandler):
         status, answer = route(self.command, self.path.split("/")[1:], body)
 
         text = json.dumps(answer)
-        self.wfile.write(f"HTTP/1.0 {status} -\r\nContent-Length: {len(text)}\r\n\r\n{text}".encode())
+        cookie = "Location: /pins\r\nSet-Cookie: user=1\r\n" if status == 302 else ""
+        self.wfile.write(f"HTTP/1.0 {status} -\r\n{cookie}Content-Length: {len(text)}\r\n\r\n{text}".encode())
 
     do_GET = do_POST = do_PUT = do_PATCH = do_DELETE = handle_request
 

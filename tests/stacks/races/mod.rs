@@ -150,6 +150,9 @@ fn a_thread_is_held_at_a_file_operation_of_an_embedded_database() {
     let (code, out, _) = on_sqlite("lost-update").call("run stack.toml");
     assert!(code == 1 && out.contains("read ward.db <- goes stale"), "{out}");
 
+    let with_file_locks = edited(ward("deadlock", &["moves"]), "ward.py redis", "ward.py sqlite");
+    assert_has(&with_steps(with_file_locks, &[MOVES]).run(1)["violation"]["fact"], "answer within");
+
     assert!(!warnings(&on_sqlite("").run(0)).contains("one worker"));
 }
 
@@ -195,6 +198,18 @@ fn a_write_that_needs_another_meets_its_repetition() {
         &failed["identity"],
         "POST /wallets/*/payments and POST /wallets/*/payments/*/refund, balance",
     );
+}
+
+#[tier::ci]
+#[test]
+fn a_link_that_signs_in_is_a_write() {
+    let visit = r#"
+        token=$(curl -sf -X POST web:8000/links | cut -d '"' -f 4)
+        curl -sf "web:8000/enter?token=$token"
+        curl -sf web:8000/links/$token
+    "#;
+
+    assert_has(&board("", visit, &["race = 'GET /enter'"]).run(1)["violation"]["fact"], "both succeed");
 }
 
 #[tier::ci]

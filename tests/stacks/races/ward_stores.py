@@ -103,13 +103,17 @@ class Sql:
     def add_ward(self, name, facts, is_unique):
         self.rows("BEGIN")
         [(ward,)] = self.rows(f"INSERT INTO wards (name) VALUES ('{name}') RETURNING id")
-        self.rows("INSERT INTO facts VALUES " + ", ".join(f"({ward}, '{key}', {value})" for key, value in facts.items()))
+        self.rows(
+            "INSERT INTO facts VALUES " + ", ".join(f"({ward}, '{key}', {value})" for key, value in facts.items())
+        )
         self.rows("COMMIT")
         return int(ward)
 
     def facts(self, ward):
-        names = {"name": name for (name,) in self.rows(f"SELECT name FROM wards WHERE id = {ward}")}
-        return names | {key: int(value) for key, value in self.rows(f"SELECT key, value FROM facts WHERE ward = {ward}")}
+        names = dict(self.rows(f"SELECT 'name', name FROM wards WHERE id = {ward}"))
+        return names | {
+            key: int(value) for key, value in self.rows(f"SELECT key, value FROM facts WHERE ward = {ward}")
+        }
 
     def get(self, ward, key):
         return int(self.rows(f"SELECT value FROM facts WHERE ward = {ward} AND key = '{key}'")[0][0])

@@ -193,6 +193,7 @@ def main() -> None:
     parser.add_argument("names", nargs="*", help="bugs of the list; all without one")
     parser.add_argument("--libraries", action="store_true", help="the list is libraries.toml, not bugs.toml")
     parser.add_argument("--held-out", action="store_true", help="the list is held-out.toml, which also has libraries")
+    parser.add_argument("--races", action="store_true", help="the list is races.toml, which also has libraries")
     parser.add_argument("--built-in", action="store_true", help="use built-in.toml, which has no client or check")
     parser.add_argument("--ways", help=f"some of {','.join(WAYS)}; by default aimed, and for servers plain and fixed")
     parser.add_argument("--minutes", type=float, default=10, help="of CPU, after which a bug counts as missed")
@@ -202,13 +203,14 @@ def main() -> None:
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     parser.add_argument("--folder", type=lambda path: Path(path).resolve(), default=HERE / "../../../../target/bugs")
     options = parser.parse_intermixed_args()
-    options.libraries |= options.held_out
+    options.libraries |= options.held_out or options.races
 
     ways = (options.ways or ("aimed" if options.libraries else "aimed,plain,fixed")).split(",")
     if unknown := set(ways) - set(WAYS):
         parser.error(f"there is no way called {unknown.pop()}")
 
-    listing = HERE / ("held-out.toml" if options.held_out else "libraries.toml" if options.libraries else "bugs.toml")
+    lists = {"races.toml": options.races, "held-out.toml": options.held_out, "libraries.toml": options.libraries}
+    listing = HERE / next((name for name, is_chosen in lists.items() if is_chosen), "bugs.toml")
     files = {"file": "built-in.toml", "fixed_file": "built-in-fixed.toml"}
     if not options.built_in:
         files = {"file": "bug.toml", "fixed_file": "fixed.toml"}

@@ -64,8 +64,12 @@ impl Kernel {
         }
 
         let (verb, access) = file_use.verb_and_access();
-        let file = file_kind(&self.fs.shown_path(ino));
-        let text = format!("{verb} {file}");
+        let path = self.fs.shown_path(ino);
+        let kind = file_kind(&path);
+        let text = format!("{verb} {kind}");
+
+        // The locks of two accounts differ only in an id, and their order matters.
+        let file = if matches!(file_use, FileUse::Lock) { path } else { kind };
         let step = Step { lane: self.thread_lane(self.current.tid), access, subject: Some(file), text };
         interleaving.note_file_operation(host, step);
     }

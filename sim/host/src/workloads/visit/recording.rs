@@ -106,7 +106,21 @@ fn is_graphql_query(request: &Request) -> bool {
         && !query.contains("mutation")
 }
 
-fn is_write(request: &Request, response: &Response, keys: &VisitKeys) -> bool {
+/// Whether a request exchanges a token from an earlier answer for a cookie, as a link for signing in does.
+fn redeems_link(request: &Request, response: &Response, earlier: &[Entry]) -> bool {
+    const TOKEN_BYTES_MIN: usize = 16;
+
+    if !(300..400).contains(&response.status) || response.cookies().next().is_none() {
+        return false;
+    }
+
+    let query = request.target.split_once('?').map_or("", |(_, query)| query);
+    let values = query.split('&').filter_map(|pair| Some(pair.split_once('=')?.1));
+    let mut tokens = values.filter(|value| value.len() >= TOKEN_BYTES_MIN && !value.contains(['/', '%']));
+    tokens.any(|token| earlier.iter().any(|entry| entry.response.text().contains(token)))
+}
+
+fn is_write(request: &Request, response: &Response, keys: &VisitKeys, earlier: &[Entry]) -> bool {
     if keys.writes.iter().any(|pattern| matches(pattern, request)) {
         return true;
     }
@@ -119,6 +133,7 @@ fn is_write(request: &Request, response: &Response, keys: &VisitKeys) -> bool {
     let asks_for_confirmation = response.status == 200 && response.text().contains("<form");
 
     has_word(&LOGOUT_WORDS)
+        || redeems_link(request, response, earlier)
         || has_word(&CHANGING_WORDS) && !asks_for_confirmation
         || !["GET", "HEAD", "PROPFIND", "REPORT", "QUERY"].contains(&request.method.as_str())
 }
@@ -186,7 +201,7 @@ impl Recording {
         let patterns = keys.reads.iter().chain(&keys.writes).chain(&keys.skip);
         self.matched.extend(patterns.filter(|pattern| matches(pattern, &request)).cloned());
 
-        let is_write = is_write(&request, &response, keys);
+        let is_write = is_write(&request, &response, keys, &self.entries);
         if let Some(reason) = self.reason_to_leave_out(&request, &response, keys) {
             let failure = describe_failure(&request, &response);
             if is_write && reason == FAILED && !self.failed_writes.contains(&failure) {

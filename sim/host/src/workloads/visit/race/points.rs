@@ -17,7 +17,7 @@ pub(super) struct Points {
 /// How likely it is that another request does harm at a point.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Rank {
-    /// The next step changes a table or a file that the request has read.
+    /// The next step changes a table or a file that the request has read, or locks a second file.
     BeforeChangeOfRead,
     /// The next step changes something else, or the last one has read what the process may keep.
     BeforeChange,
@@ -32,6 +32,10 @@ pub(super) fn choose(steps: &[Step], offset: usize) -> Points {
         let follows_exchange = position.checked_sub(1).is_some_and(|before| steps[before].is_exchange());
         if step.is_exchange() && !follows_exchange && (position > 0 || step.access.may_change()) {
             ranked.push((rank(steps, position), Point::Before(position)));
+        }
+        if is_between_locks(steps, position) {
+            ranked.push((Rank::BeforeChangeOfRead, Point::After(position)));
+            continue;
         }
         // So far the request has only opened a connection or a transaction.
         if steps[..=position].iter().all(|step| step.access == Access::Control) {
@@ -72,6 +76,14 @@ fn rank(steps: &[Step], next: usize) -> Rank {
     }
 }
 
+/// Whether a step locks one file and the next step another. Two requests that do so in opposite orders deadlock.
+fn is_between_locks(steps: &[Step], position: usize) -> bool {
+    let is_lock = |step: &Step| !step.is_exchange() && step.access == Access::Control;
+    let own = &steps[position];
+
+    steps.get(position + 1).is_some_and(|next| is_lock(own) && is_lock(next) && own.subject != next.subject)
+}
+
 /// Whether a step begins or ends a run of reads or of changes. Between those, an embedded database has its files locked.
 fn is_edge_of_file_operations(steps: &[Step], position: usize) -> bool {
     let own = steps[position].access;
@@ -103,6 +115,13 @@ mod tests {
         ];
 
         assert_eq!(choose(&steps, 0).chosen, [2, 0, 1, 3].map(Point::After));
+    }
+
+    #[test]
+    fn a_request_is_held_between_the_locks_of_two_files() {
+        let lock = |file| Step { lane: Lane::Thread { host: 0, tid: 1 }, ..statement(Access::Control, file) };
+
+        assert_eq!(choose(&[lock("a"), lock("a"), lock("b")], 0).chosen, [Point::After(1)]);
     }
 
     #[test]
