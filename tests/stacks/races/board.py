@@ -11,6 +11,7 @@ OPTIONS = set(sys.argv[1:])
 board = {"pins": {}, "votes": 0, "jobs": [], "draft": None}
 wallets = []
 links = {}
+users = {}
 locks = {"create": threading.Lock(), "pay": threading.Lock(), "refund": threading.Lock()}
 
 
@@ -76,6 +77,19 @@ def sign_in(token):
     return 302, {}
 
 
+def check_password(name, password):
+    """Only a user who has signed in sees the number of failed attempts."""
+    user = users[name]
+    if password == user["password"]:
+        user["is_signed_in"] = True
+        return 200, {}
+
+    failures = user["failures"]
+    note(name)
+    user["failures"] = (user["failures"] if "atomic" in OPTIONS else failures) + 1
+    return 401, {}
+
+
 def route(method, path, body):
     pins = board["pins"]
     match [method, *path]:
@@ -113,6 +127,13 @@ def route(method, path, body):
             return 200, links[token]
         case ["GET", link] if link.startswith("enter?token="):
             return sign_in(link.removeprefix("enter?token="))
+        case ["PUT", "users", name]:
+            users[name] = body | {"failures": 0, "is_signed_in": False}
+            return 200, {}
+        case ["POST", "users", name, "login"]:
+            return check_password(name, body["password"])
+        case ["GET", "users", name] if name in users and users[name]["is_signed_in"]:
+            return 200, {"failures": users[name]["failures"]}
         case ["GET", "pins"]:
             return 200, pins
         case ["GET", "votes" | "jobs" as key]:

@@ -214,6 +214,22 @@ fn a_link_that_signs_in_is_a_write() {
 
 #[tier::ci]
 #[test]
+fn a_recorded_refusal_is_raced_and_the_visit_goes_on_until_a_read_shows_its_effect() {
+    let visit = r#"
+        curl -sf -X PUT web:8000/users/alice --json '{"password": "correct-horse"}'
+        curl -s web:8000/users/alice/login --json '{"password": "mistyped"}'
+        curl -sf web:8000/users/alice/login --json '{"password": "correct-horse"}'
+        curl -sf web:8000/users/alice
+    "#;
+    let race = ["race = 'POST /users/*/login'"];
+
+    let fact = &board("", visit, &race).run(1)["violation"]["fact"];
+    assert_has(fact, "after the next `POST /users/*/login`, `GET /users/*` has 1 in failures");
+    board("atomic", visit, &race).run(0);
+}
+
+#[tier::ci]
+#[test]
 fn a_server_error_is_allowed_only_without_an_effect() {
     let patches = "race = { first = 'PATCH /pins/*', second_nth = 2 }";
 

@@ -27,7 +27,6 @@ pub(crate) enum FileUse {
 }
 
 impl FileUse {
-    #[expect(clippy::wildcard_enum_match_arm, reason = "the other operations are not on files")]
     const fn verb_and_access(self) -> (&'static str, Access) {
         match self {
             Self::Read => ("read", Access::Read),

@@ -231,7 +231,7 @@ mod tests {
 
             let first: Vec<usize> = of_round(first_round).collect();
             prop_assert!(first.contains(&0));
-            prop_assert_eq!(BTreeSet::from_iter(&first).len(), count.min(2 * turns as usize), "a round repeats no pair");
+            prop_assert_eq!(BTreeSet::from_iter(&first).len(), count.min(2 * usize::try_from(turns).unwrap()), "a round repeats no pair");
 
             let rounds = first_round..first_round + (count as u64).div_ceil(turns);
             prop_assert_eq!(rounds.flat_map(of_round).collect::<BTreeSet<_>>(), BTreeSet::from_iter(0..count));

@@ -64,6 +64,12 @@ pub(super) struct Entry {
     pub(super) is_added: bool,
 }
 
+impl Entry {
+    pub(super) fn is_refused(&self) -> bool {
+        self.response.status >= 400 || self.response.reports_error()
+    }
+}
+
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Recording {
     pub(super) entries: Vec<Entry>,
@@ -251,9 +257,8 @@ impl Recording {
 
     pub(super) fn finish(mut self) -> Result<Self, Unusable> {
         // A visit may try a write that has to be refused, but not only such writes.
-        let is_refused = |entry: &Entry| entry.response.status >= 400 || entry.response.reports_error();
         let writes = self.entries.iter().filter(|entry| entry.is_write);
-        if writes.clone().all(is_refused) {
+        if writes.clone().all(Entry::is_refused) {
             let refusals = writes.map(|entry| describe_failure(&entry.request, &entry.response));
             self.failed_writes.extend(refusals);
             if !self.failed_writes.is_empty() {

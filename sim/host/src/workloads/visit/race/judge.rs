@@ -11,7 +11,7 @@ use firedrill_world::Duration;
 
 use super::pair::Pair;
 use super::report::{Anomaly, Report};
-use super::trial::{Fate, Order, Outcome, Trial, Views};
+use super::trial::{Answer, Fate, Order, Outcome, Trial, Views};
 use crate::interleaving::Step;
 use crate::workloads::io::Failure;
 use crate::workloads::visit::learn::SETTLED_AFTER;
@@ -113,7 +113,7 @@ impl<'a> Judge<'a> {
             if let Some(answer) = unanswered {
                 return Err(format!("{} gets {} in a serial order", pair.name(side), answer.text));
             }
-            if answers().all(|answer| answer.fate != Fate::Accepted) {
+            if answers().all(|answer| answer.fate != Fate::Accepted) && !pair.is_recorded_as_refused(side) {
                 return Err(format!("{} is refused in both serial orders", pair.name(side)));
             }
         }
@@ -228,9 +228,17 @@ impl<'a> Judge<'a> {
     fn may_fit(&self, outcome: &Outcome, order: Order) -> bool {
         Side::BOTH.into_iter().all(|side| {
             let is_sent = matches!(order, Order::Serial(_)) || order == Order::Only(side);
-            let is_acknowledged = outcome.answer(side).is_some_and(|answer| answer.fate == Fate::Accepted);
-            is_sent || !is_acknowledged
+            is_sent || !outcome.answer(side).is_some_and(|answer| self.acknowledges(side, answer))
         })
+    }
+
+    /// Whether an answer says that its request has had its effect. A refusal does so if every serial order gives it, as for a wrong
+    /// password, which the service may count.
+    fn acknowledges(&self, side: Side, answer: &Answer) -> bool {
+        let is_same = |serial: &Rc<Outcome>| {
+            serial.answer(side).is_some_and(|usual| usual.fate == answer.fate && usual.facts == answer.facts)
+        };
+        answer.fate == Fate::Accepted || answer.fate == Fate::Refused && self.serial.iter().all(is_same)
     }
 
     /// Whether a serial order has accepted the writes that a trial has acknowledged, and none that the trial has refused.

@@ -148,11 +148,36 @@ impl<'a> Pair<'a> {
 
     /// Whether it would not even change those.
     pub(super) fn is_mirror_image(&self) -> bool {
-        self.is_symmetric() && !self.order.race.has_two_visits && self.variant == Variant::default()
+        let is_plain = !self.order.race.has_two_visits && self.variant == Variant::default();
+        self.is_symmetric() && is_plain && self.revealing_write().is_none()
+    }
+
+    /// If no read shows either request at once, the next write that a read does show. A sign-in may reveal what a sign-up has stored.
+    pub(super) fn revealing_write(&self) -> Option<usize> {
+        let writes = self.lesson.plan.writes();
+        let is_shown =
+            |position: usize| self.lesson.model.reads.values().any(|read| read.shows(position + 1));
+        let mut shown =
+            (0..writes.len()).filter(|position| is_shown(*position)).map(|position| writes[position]);
+
+        if shown.clone().any(|write| self.requests.contains(&write)) {
+            return None;
+        }
+        shown.find(|write| *write > self.last_write())
+    }
+
+    /// The position in the visit of the later write of the two.
+    pub(super) fn last_write(&self) -> usize {
+        let writes = self.requests.into_iter().filter(|index| self.lesson.plan.requests[*index].is_write);
+        writes.max().expect("a pair has a write")
     }
 
     pub(super) fn is_write(&self, side: Side) -> bool {
         self.lesson.plan.requests[self.requests[side.index()]].is_write
+    }
+
+    pub(super) fn is_recorded_as_refused(&self, side: Side) -> bool {
+        self.lesson.plan.requests[self.requests[side.index()]].entry.is_refused()
     }
 
     pub(super) fn is_deletion(&self, side: Side) -> bool {

@@ -91,7 +91,11 @@ impl Report<'_> {
             Anomaly::Reads(mismatches) => {
                 let facts = self.telling_facts(mismatches);
                 let seen = self.describe_facts(&facts, self.outcome);
-                (self.symptom(facts[0]), format!("afterwards {seen}, which no serial order gives"))
+                let when = match self.pair.revealing_write() {
+                    Some(write) => format!("after the next `{}`,", self.pair.lesson.plan.label(write)),
+                    None => "afterwards".to_owned(),
+                };
+                (self.symptom(facts[0]), format!("{when} {seen}, which no serial order gives"))
             }
         }
     }
@@ -281,16 +285,11 @@ impl Report<'_> {
 
             // An embedded database takes several locks for each statement.
             let is_shown = |step: &&Step| step.is_exchange() || step.access != Access::Control;
-            if let Some(step) = steps.get(position).filter(is_shown) {
-                let is_repeated = |last: &mut RaceStep| {
-                    last.side == owners[position] && last.text == step.text && !last.is_stale
-                };
+            if let Some((step, &side)) = steps.get(position).filter(is_shown).zip(owners.get(position)) {
+                let is_repeated =
+                    |last: &mut RaceStep| last.side == side && last.text == step.text && !last.is_stale;
                 shown.pop_if(|last| !step.is_exchange() && is_repeated(last));
-                shown.push(RaceStep {
-                    side: owners[position],
-                    text: step.text.clone(),
-                    is_stale: stale == Some(position),
-                });
+                shown.push(RaceStep { side, text: step.text.clone(), is_stale: stale == Some(position) });
             }
         }
         abridged(shown)

@@ -199,10 +199,18 @@ impl Pair<'_> {
 
         let steps = self.order.interleaving.end();
         let mut outcome = Outcome { answers: flight.answers.take(), steps, held, ..Outcome::default() };
-        let sessions = flight.sessions.into_inner();
+        let mut sessions = flight.sessions.into_inner();
+        if !self.order.race.has_two_visits {
+            let [first, second] = &mut sessions;
+            first.complete_from(second);
+            second.complete_from(first);
+        }
 
         if let Some(time) = trial.reads_after {
             io.sleep(time).await;
+            if self.reveal(&mut sessions).await {
+                io.sleep(time).await;
+            }
             outcome.views = self.read(&sessions).await;
         }
         if let Some(time) = trial.rereads_after {
@@ -214,26 +222,37 @@ impl Pair<'_> {
 
     /// The furthest state that a visit can be in after both requests.
     fn state(&self) -> State {
-        let last = Side::BOTH
-            .into_iter()
-            .filter(|side| self.is_write(*side))
-            .map(|side| self.requests[side.index()])
-            .max();
-        State::after(self.lesson.plan.writes().into_iter().filter(|write| Some(*write) <= last).count())
+        let last = self.revealing_write().unwrap_or_else(|| self.last_write());
+        State::after(self.lesson.plan.writes().into_iter().filter(|write| *write <= last).count())
     }
 
-    async fn read(&self, sessions: &[Session; 2]) -> Views {
-        let [mut first, mut second] = sessions.clone();
-        if !self.order.race.has_two_visits {
-            first.complete_from(&second);
-            second.complete_from(&first);
+    /// Lets each visit go on to the [revealing write](Self::revealing_write), and returns whether there is one.
+    async fn reveal(&self, sessions: &mut [Session; 2]) -> bool {
+        let Some(revealing) = self.revealing_write() else { return false };
+        let has_two_visits = self.order.race.has_two_visits;
+
+        // A request that is refused here is missing in the reads, unless the serial order has refused it too.
+        for session in &mut sessions[..1 + usize::from(has_two_visits)] {
+            for index in self.last_write() + 1..=revealing {
+                if session.render(&self.lesson.plan, index).is_some() {
+                    session.step(self.server, &self.lesson.plan, index).await;
+                    self.server.io.sleep(self.server.every).await;
+                }
+            }
         }
 
-        let of_first = self.view(&first).await;
+        if !has_two_visits {
+            sessions[1] = sessions[0].clone();
+        }
+        true
+    }
+
+    async fn read(&self, [first, second]: &[Session; 2]) -> Views {
+        let of_first = self.view(first).await;
         let of_second = if first.values == second.values && first.tag == second.tag {
             of_first.clone()
         } else {
-            self.view(&second).await
+            self.view(second).await
         };
 
         // Other clients move these numbers too, and at other moments in each trial.
