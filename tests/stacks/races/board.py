@@ -11,6 +11,7 @@ OPTIONS = set(sys.argv[1:])
 board = {"pins": {}, "votes": 0, "jobs": [], "draft": None}
 wallets = []
 links = {}
+successors = {}
 users = {}
 locks = {"create": threading.Lock(), "pay": threading.Lock(), "refund": threading.Lock()}
 
@@ -77,6 +78,19 @@ def sign_in(token):
     return 302, {}
 
 
+def renew(token):
+    """Exchanges a link for a new one, once. A request that has lost the race may get the result of the winner."""
+    if links[token]["sessions"]:
+        return 403, {}
+    note(token)
+
+    if not links[token]["sessions"] or "deduplicates" not in OPTIONS:
+        successors[token] = f"{int(token, 16) + 1:032x}" if "counts" in OPTIONS else secrets.token_hex(16)
+        links[successors[token]] = {"sessions": 0}
+    links[token]["sessions"] = 1
+    return 200, {"token": successors[token]}
+
+
 def check_password(name, password):
     """Only a user who has signed in sees the number of failed attempts."""
     user = users[name]
@@ -123,6 +137,8 @@ def route(method, path, body):
             token = secrets.token_hex(16)
             links[token] = {"sessions": 0}
             return 200, {"token": token}
+        case ["POST", "links", token, "renew"]:
+            return renew(token)
         case ["GET", "links", token] if token in links:
             return 200, links[token]
         case ["GET", link] if link.startswith("enter?token="):

@@ -214,6 +214,22 @@ fn a_link_that_signs_in_is_a_write() {
 
 #[tier::ci]
 #[test]
+fn a_request_may_succeed_twice_only_with_the_same_random_result() {
+    let visit = r#"
+        token=$(curl -sf -X POST web:8000/links | cut -d '"' -f 4)
+        token=$(curl -sf -X POST web:8000/links/$token/renew | cut -d '"' -f 4)
+        curl -sf web:8000/links/$token
+    "#;
+    let race = ["race = 'POST /links/*/renew'"];
+
+    board("deduplicates", visit, &race).run(0);
+    for options in ["", "counts"] {
+        assert_has(&board(options, visit, &race).run(1)["violation"]["fact"], "both succeed");
+    }
+}
+
+#[tier::ci]
+#[test]
 fn a_recorded_refusal_is_raced_and_the_visit_goes_on_until_a_read_shows_its_effect() {
     let visit = r#"
         curl -sf -X PUT web:8000/users/alice --json '{"password": "correct-horse"}'
@@ -225,7 +241,10 @@ fn a_recorded_refusal_is_raced_and_the_visit_goes_on_until_a_read_shows_its_effe
 
     let fact = &board("", visit, &race).run(1)["violation"]["fact"];
     assert_has(fact, "after the next `POST /users/*/login`, `GET /users/*` has 1 in failures");
-    board("atomic", visit, &race).run(0);
+
+    // This read gets 404 in both serial orders.
+    let read = "race = { first = 'GET /users/*', second = 'PUT /users/*' }";
+    board("atomic", visit, &[race[0], read]).run(0);
 }
 
 #[tier::ci]

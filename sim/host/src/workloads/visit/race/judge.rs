@@ -63,6 +63,14 @@ fn differences(one: &Views, other: &Views) -> BTreeSet<Fact> {
     facts
 }
 
+/// Whether two values differ as random ones do, and not as two numbers of a sequence or two times.
+fn are_unrelated(one: &str, other: &str) -> bool {
+    const DIFFERENT_BYTES_MIN: usize = 8;
+
+    let different = one.bytes().zip(other.bytes()).filter(|(own, other)| own != other).count();
+    different >= DIFFERENT_BYTES_MIN && different > one.len() * 2 / 3
+}
+
 /// A serial order that does not explain a trial.
 pub(super) struct Mismatch {
     pub(super) order: Order,
@@ -113,7 +121,10 @@ impl<'a> Judge<'a> {
             if let Some(answer) = unanswered {
                 return Err(format!("{} gets {} in a serial order", pair.name(side), answer.text));
             }
-            if answers().all(|answer| answer.fate != Fate::Accepted) && !pair.is_recorded_as_refused(side) {
+
+            // A read that finds nothing can still fill a cache with that.
+            let has_to_succeed = pair.is_write(side) && !pair.is_recorded_as_refused(side);
+            if has_to_succeed && answers().all(|answer| answer.fate != Fate::Accepted) {
                 return Err(format!("{} is refused in both serial orders", pair.name(side)));
             }
         }
@@ -192,11 +203,13 @@ impl<'a> Judge<'a> {
             ..Trial::without_reads(order)
         };
 
+        let is_deduplicated = self.is_deduplicated(outcome).await;
+
         let mut mismatches = Vec::new();
         for order in SERIAL_ORDERS.into_iter().filter(|order| self.may_fit(outcome, *order)) {
             // Without that order, nothing shows that the service is wrong.
             let serial = self.play_once(trial(order, false)).await?;
-            if !self.have_same_answers(outcome, &serial) {
+            if !self.have_same_answers(outcome, &serial, is_deduplicated) {
                 continue;
             }
 
@@ -210,7 +223,7 @@ impl<'a> Judge<'a> {
         // Of a value that no two runs have in common, such as a new id, only the presence counts. The other visit moves all counters.
         for Mismatch { order, outcome: serial, facts } in &mut mismatches {
             let shifted = self.play_once(trial(*order, true)).await?;
-            let is_comparable = self.have_same_answers(serial, &shifted);
+            let is_comparable = self.have_same_answers(serial, &shifted, false);
 
             facts.retain(|fact| {
                 let [seen, usual, again] = [outcome, serial, &shifted].map(|it| fact.values(&it.views));
@@ -242,16 +255,35 @@ impl<'a> Judge<'a> {
     }
 
     /// Whether a serial order has accepted the writes that a trial has acknowledged, and none that the trial has refused.
-    fn have_same_answers(&self, outcome: &Outcome, serial: &Outcome) -> bool {
+    fn have_same_answers(&self, outcome: &Outcome, serial: &Outcome, is_deduplicated: bool) -> bool {
         Side::BOTH.into_iter().filter(|side| self.pair.is_write(*side)).all(|side| {
             let is_accepted = serial.answer(side).is_some_and(|answer| answer.fate == Fate::Accepted);
             match outcome.answer(side).map(|answer| answer.fate) {
                 // Both of two deletions have reached their goal.
-                Some(Fate::Accepted) => is_accepted || self.pair.is_deletion(side),
+                Some(Fate::Accepted) => is_accepted || is_deduplicated || self.pair.is_deletion(side),
                 Some(Fate::Refused | Fate::ServerError) | None => !is_accepted,
                 Some(Fate::Unknown | Fate::TimedOut) => true,
             }
         })
+    }
+
+    /// Whether the service has answered a request and its repetition with the same new random value, such as a token. It has then
+    /// carried out only one of them. Two equal versions or times would not show that, since a lost update gives those too.
+    async fn is_deduplicated(&self, outcome: &Outcome) -> bool {
+        let [Some(first), Some(second)] = &outcome.answers else { return false };
+        let are_accepted = first.fate == Fate::Accepted && second.fate == Fate::Accepted;
+        let refuses_repetition = self.serial[0].answer(Side::B).is_some_and(|it| it.fate != Fate::Accepted);
+        if !self.pair.is_repetition() || !are_accepted || !refuses_repetition || first.gives != second.gives {
+            return false;
+        }
+
+        let shifted = Trial { is_shifted: true, ..Trial::without_reads(Order::Only(Side::A)) };
+        let shifted = self.play_once(shifted).await;
+        let Some(other) = shifted.as_ref().and_then(|it| it.answer(Side::A)) else { return false };
+
+        let mut values =
+            first.gives.iter().zip(&other.gives).filter_map(|(own, other)| own.as_ref().zip(other.as_ref()));
+        values.any(|(own, other)| are_unrelated(own, other))
     }
 
     async fn play_once(&self, trial: Trial) -> Option<Rc<Outcome>> {

@@ -108,11 +108,8 @@ impl<'a> Pair<'a> {
     }
 
     pub(super) fn variants(&self) -> Vec<Variant> {
-        let [first, second] = self.requests;
-        let is_repetition = first == second && !self.order.race.has_two_visits;
-
         let mut variants = vec![Variant::default()];
-        if is_repetition && self.lesson.plan.requests[first].has_idempotency_key() {
+        if self.is_repetition() && self.lesson.plan.requests[self.requests[0]].has_idempotency_key() {
             variants.push(Variant { has_other_key: true, ..Variant::default() });
         }
         if self.order.has_replicas {
@@ -146,10 +143,14 @@ impl<'a> Pair<'a> {
         self.requests[0] == self.requests[1]
     }
 
-    /// Whether it would not even change those.
+    /// Whether one user sends one request twice.
+    pub(super) fn is_repetition(&self) -> bool {
+        self.is_symmetric() && !self.order.race.has_two_visits
+    }
+
+    /// Whether exchanging the two requests would not even change names.
     pub(super) fn is_mirror_image(&self) -> bool {
-        let is_plain = !self.order.race.has_two_visits && self.variant == Variant::default();
-        self.is_symmetric() && is_plain && self.revealing_write().is_none()
+        self.is_repetition() && self.variant == Variant::default() && self.revealing_write().is_none()
     }
 
     /// If no read shows either request at once, the next write that a read does show. A sign-in may reveal what a sign-up has stored.

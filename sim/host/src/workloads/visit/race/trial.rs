@@ -84,6 +84,8 @@ pub(super) struct Answer {
     /// Such as `status 409`.
     pub(super) text: String,
     pub(super) facts: Facts,
+    /// The values that later requests of the visit take from it.
+    pub(super) gives: Vec<Option<String>>,
     pub(super) took: Duration,
     /// How many steps the trace had when the request was sent, and when it ended.
     pub(super) began_at: usize,
@@ -378,11 +380,13 @@ impl Flight<'_> {
             Ok(_) => Fate::Refused,
         };
         let reading = Reading::of_transcript(step.transcript.clone(), plan, &session);
+        let given = plan.variables.iter().zip(&session.values).filter(|(it, _)| it.request == index);
 
         self.answers.borrow_mut()[side.index()] = Some(Answer {
             fate,
             text,
             facts: without_sequences(lesson.model.usual_facts(index, &reading)),
+            gives: given.map(|(_, value)| value.clone()).collect(),
             took: server.io.now().since(sent_at),
             began_at,
             ended_at: order.interleaving.count_steps(),
