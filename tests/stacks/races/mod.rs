@@ -107,6 +107,9 @@ fn a_finding_shows_both_requests_outlasts_an_edit_can_be_accepted_and_passes_on_
     let fixed = edited(stack, "lost-update", "process-lock");
     assert!(!warnings(&fixed.json(&finding, 0)).contains("one worker"));
 
+    let fixed = edited(fixed, "process-lock", "lost-update one-worker");
+    assert!(warnings(&fixed.json(&finding, 0)).contains("one worker"));
+
     let visit: Vec<&str> = VISIT.lines().filter(|line| !line.contains("thanks")).collect();
     let (code, out, _) = fixed.with("ward.sh", &visit.join("\n")).call(&finding);
     assert!(code == 4 && out.contains("has no request"), "{out}");

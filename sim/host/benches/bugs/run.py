@@ -140,6 +140,7 @@ def hunt(options: argparse.Namespace, bug: dict[str, Any], way: str, start: int)
         # A new campaign repeats its survey and its determinism check. After another failure of an application, the
         # second campaign therefore takes all the time that is left, and keeps a drill for each failing situation.
         command += [] if bug["is_library"] and result.others else ["--fail-fast"]
+        command += ["--faults", "race"] if options.races else []
         command += ["--steer"] if way == "steered" else []
         shrinks = (way, start) == ("aimed", 0) and not options.no_shrinking
         report, used = fuzz(command, folder, limit - result.seconds, shrinks)
@@ -193,7 +194,7 @@ def main() -> None:
     parser.add_argument("names", nargs="*", help="bugs of the list; all without one")
     parser.add_argument("--libraries", action="store_true", help="the list is libraries.toml, not bugs.toml")
     parser.add_argument("--held-out", action="store_true", help="the list is held-out.toml, which also has libraries")
-    parser.add_argument("--races", action="store_true", help="the list is races.toml, which also has libraries")
+    parser.add_argument("--races", action="store_true", help="the list is races.toml, and only races are played")
     parser.add_argument("--built-in", action="store_true", help="use built-in.toml, which has no client or check")
     parser.add_argument("--ways", help=f"some of {','.join(WAYS)}; by default aimed, and for servers plain and fixed")
     parser.add_argument("--minutes", type=float, default=10, help="of CPU, after which a bug counts as missed")

@@ -84,8 +84,13 @@ impl Orchestration {
                 let violation = self.violation_of_request(NO_RACE, client, *failure);
                 self.conclude_check(NO_RACE.to_owned(), vec![violation], sim);
             }
-            // Nothing can go wrong in this stack, so the drill has left nothing unchecked.
-            RaceVerdict::CannotOverlap(why) => self.observations.push(Observation::Warning(verb, why)),
+            // Nothing can go wrong in this stack, so the drill has left nothing unchecked. A global lock is also a fix for a finding,
+            // which would be stale if its check were not named.
+            RaceVerdict::CannotOverlap(why) => {
+                let unreached =
+                    Observation::Property { name: NO_RACE.to_owned(), holds: None, required: false };
+                self.observations.extend([unreached, Observation::Warning(verb, why)]);
+            }
             RaceVerdict::Unplayable(why) => {
                 self.observations.push(Observation::Prevented(verb, why, Cause::IdleFaults))
             }
