@@ -76,12 +76,15 @@ fn rank(steps: &[Step], next: usize) -> Rank {
     }
 }
 
-/// Whether a step locks one file and the next step another. Two requests that do so in opposite orders deadlock.
+/// Whether a step locks a file for the first time, and a later step another one. Two requests that do so in opposite orders deadlock.
 fn is_between_locks(steps: &[Step], position: usize) -> bool {
     let is_lock = |step: &Step| !step.is_exchange() && step.access == Access::Control;
-    let own = &steps[position];
+    let is_first_lock = |position: usize| {
+        let own = &steps[position];
+        is_lock(own) && !steps[..position].iter().any(|step| is_lock(step) && step.subject == own.subject)
+    };
 
-    steps.get(position + 1).is_some_and(|next| is_lock(own) && is_lock(next) && own.subject != next.subject)
+    is_first_lock(position) && (position + 1..steps.len()).any(is_first_lock)
 }
 
 /// Whether a step begins or ends a run of reads or of changes. Between those, an embedded database has its files locked.
@@ -121,7 +124,10 @@ mod tests {
     fn a_request_is_held_between_the_locks_of_two_files() {
         let lock = |file| Step { lane: Lane::Thread { host: 0, tid: 1 }, ..statement(Access::Control, file) };
 
-        assert_eq!(choose(&[lock("a"), lock("a"), lock("b")], 0).chosen, [Point::After(1)]);
+        let open = |file| Step { access: Access::Change, ..lock(file) };
+
+        let steps = [open("a"), lock("a"), open("b"), lock("b"), lock("a")];
+        assert_eq!(choose(&steps, 0).chosen[0], Point::After(1));
     }
 
     #[test]
