@@ -116,6 +116,23 @@ fn findings_do_not_depend_on_the_jobs_or_on_a_killed_worker() {
     assert_eq!(take_findings(&stack), findings);
 }
 
+#[tier::ci]
+#[test]
+fn the_first_finding_does_not_change_what_programs_see_of_the_working_directory() {
+    let stack = fears_a_restart("");
+    let text = stack.read("stack.toml").replace("mkdir marker", "sh -c \"ls | grep found\"");
+    let stack = stack.with("stack.toml", &text);
+
+    // Pausing an idle program has no effect, so this campaign is incomplete and has no finding.
+    let (code, out, err) = stack.call("fuzz stack.toml --faults pause --seeds 0..2 --keep found/here");
+    assert_eq!(code, 4, "{out}{err}");
+    assert!(!stack.0.join("found").exists());
+
+    let (code, out, err) = stack.call(&format!("{FUZZ} --keep found/here --fail-fast"));
+    assert_eq!(code, 1, "{out}{err}");
+    assert!(stack.0.join("found/here").exists());
+}
+
 /// A drill that would take hours.
 fn endless() -> Stack {
     let program = "sh -c 'while sleep 0.01; do :; done'";

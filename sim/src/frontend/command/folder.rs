@@ -12,6 +12,29 @@ pub(crate) fn numbered(name: &str) -> impl Iterator<Item = String> {
     std::iter::once(name.to_owned()).chain((2_u64..).map(move |number| format!("{name}-{number}")))
 }
 
+/// Makes a folder exist for the whole of a campaign. A program that lists the working directory, as Python does for its imports, would
+/// otherwise run differently once the first finding has been written.
+pub(super) struct Placeholder<'a> {
+    /// The innermost first.
+    created: Vec<&'a Path>,
+}
+
+impl<'a> Placeholder<'a> {
+    pub(super) fn create(path: &'a Path) -> Self {
+        let created = path.ancestors().take_while(|path| !path.exists()).collect();
+        let _reported_with_the_first_finding = fs::create_dir_all(path);
+        Self { created }
+    }
+}
+
+impl Drop for Placeholder<'_> {
+    fn drop(&mut self) {
+        for path in &self.created {
+            let _fails_unless_empty = fs::remove_dir(path);
+        }
+    }
+}
+
 pub(super) struct Folder<'a> {
     path: &'a Path,
     /// The names that could not be written. Their failures are still reported.

@@ -14,6 +14,7 @@ use super::cases::{self, CampaignResult, Demand};
 use super::cli::FuzzArgs;
 use super::context::Context;
 use super::findings::Findings;
+use super::folder::Placeholder;
 use super::pace::{Hangs, Meter};
 use super::warnings::{LiveLines, is_under_test_harness};
 use super::{files, text};
@@ -72,8 +73,10 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
         faults: &args.faults,
         stop: &context.stop,
     };
-    let shows_progress = !options.quiet
-        && like.as_ref().is_some_and(|like| crate::analysis::backend::names_program(&like.table()));
+    let has_programs =
+        like.as_ref().is_some_and(|like| crate::analysis::backend::names_program(&like.table()));
+    let _folder = has_programs.then(|| Placeholder::create(&options.keep));
+    let shows_progress = has_programs && !options.quiet;
     let generator = progress::shown(shows_progress.then_some("survey and controls"), || {
         backend.generator(request, context.err)
     })?;
