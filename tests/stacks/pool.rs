@@ -119,18 +119,16 @@ fn findings_do_not_depend_on_the_jobs_or_on_a_killed_worker() {
 #[tier::ci]
 #[test]
 fn the_first_finding_does_not_change_what_programs_see_of_the_working_directory() {
-    let stack = fears_a_restart("");
-    let text = stack.read("stack.toml").replace("mkdir marker", "sh -c \"ls | grep found\"");
-    let stack = stack.with("stack.toml", &text);
+    let text = fears_a_restart("").read("stack.toml").replace("mkdir marker", "sh -c \"ls | grep found\"");
+    let fuzz = "fuzz stack.toml --faults stop --seeds 0..8 --shrink-for 0s --keep found/here";
 
-    // Pausing an idle program has no effect, so this campaign is incomplete and has no finding.
-    let (code, out, err) = stack.call("fuzz stack.toml --faults pause --seeds 0..2 --keep found/here");
-    assert_eq!(code, 4, "{out}{err}");
-    assert!(!stack.0.join("found").exists());
+    for (condition, expected) in [("-ge 1", 0), ("= 1", 1)] {
+        let stack = fears_a_restart("").with("stack.toml", &text.replace("= 1", condition));
+        let (code, out, err) = stack.call(fuzz);
 
-    let (code, out, err) = stack.call(&format!("{FUZZ} --keep found/here --fail-fast"));
-    assert_eq!(code, 1, "{out}{err}");
-    assert!(stack.0.join("found/here").exists());
+        assert_eq!(code, expected, "{out}{err}");
+        assert_eq!(stack.0.join("found").exists(), expected == 1);
+    }
 }
 
 /// A drill that would take hours.
