@@ -120,6 +120,7 @@ fn findings_do_not_depend_on_the_jobs_or_on_a_killed_worker() {
 #[test]
 fn the_first_finding_does_not_change_what_programs_see_of_the_working_directory() {
     let text = fears_a_restart("").read("stack.toml").replace("mkdir marker", "sh -c \"ls | grep found\"");
+    let text = text + "\nfuzz.must_judge = 'nothing'";
     let fuzz = "fuzz stack.toml --faults stop --seeds 0..8 --shrink-for 0s --keep found/here";
 
     for (condition, expected) in [("-ge 1", 0), ("= 1", 1)] {
