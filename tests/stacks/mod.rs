@@ -20,6 +20,7 @@ mod images;
 mod language;
 mod look;
 mod machine;
+mod outside;
 mod points;
 mod pool;
 mod procedures;

@@ -43,7 +43,7 @@ const CLUSTER: Package = Package {
 const PROGRAMS: Package = Package {
     folder: "sim/host/src/",
     stages: &[
-        ("", "abi id_map placeholders platform protocols interleaving"),
+        ("", "abi id_map placeholders platform protocols interleaving tls"),
         ("", "workloads"),
         ("", "container+file+fs+kernel+loader+mm+net+observe+syscall"),
         ("", "stack"),

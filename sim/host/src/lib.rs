@@ -53,6 +53,7 @@ mod protocols;
 mod sim;
 mod stack;
 mod syscall;
+mod tls;
 mod workloads;
 
 pub use fs::Disk;

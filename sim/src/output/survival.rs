@@ -80,7 +80,7 @@ fn cost(counts: Counts) -> String {
 impl Entry {
     /// `points` are those that were tried, and all.
     fn of(counts: Counts, points: Option<(usize, usize)>) -> Self {
-        let judged = counts.survived + counts.failed + counts.known;
+        let judged = counts.survived + counts.failed + counts.known + counts.reported;
         let exit = if counts.with_exit > 0 { "*" } else { "" };
         let points =
             points.map(|(tried, all)| format!(", {tried} of {}", counted(all, "point"))).unwrap_or_default();
@@ -90,6 +90,7 @@ impl Entry {
             Standing::PartlyTried => format!("partly tried{exit}{points}{}", cost(counts)),
             Standing::Failed => format!("FAILED {} of {judged}", counts.failed),
             Standing::Known => format!("known {} of {judged}", counts.known),
+            Standing::Reported => format!("reported {} of {judged}", counts.reported),
             Standing::NotJudged => format!("not judged{}", cost(counts)),
             Standing::NotTried => "not tried".to_owned(),
         };
@@ -103,7 +104,7 @@ impl Entry {
             Standing::Survived if self.is_slow => STRONG,
             Standing::Survived => GOOD,
             Standing::Failed => BAD,
-            Standing::Known | Standing::PartlyTried | Standing::NotJudged => STRONG,
+            Standing::Known | Standing::Reported | Standing::PartlyTried | Standing::NotJudged => STRONG,
             Standing::NotTried => FAINT,
         };
         format!("{}{}", paint(style, &self.text), " ".repeat(cells.saturating_sub(self.text.len())))
@@ -114,9 +115,11 @@ impl Entry {
             Standing::Survived | Standing::PartlyTried if self.is_slow => format!("⚠️ **{}**", self.text),
             Standing::Survived => format!("✅ {}", self.text),
             Standing::Failed => format!("❌ **{}**", self.text),
-            Standing::Known | Standing::PartlyTried | Standing::NotJudged | Standing::NotTried => {
-                self.text.clone()
-            }
+            Standing::Known
+            | Standing::Reported
+            | Standing::PartlyTried
+            | Standing::NotJudged
+            | Standing::NotTried => self.text.clone(),
         }
     }
 }

@@ -36,6 +36,7 @@ impl FileSystem {
         };
         let ino = pin.as_ref().map(Pin::ino);
         self.set_entry(parent, name, ino);
+        ino.into_iter().for_each(|ino| self.extend_if_bundle(ino, name));
         ino
     }
 

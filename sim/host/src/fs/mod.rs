@@ -18,6 +18,7 @@ mod records;
 mod shared;
 mod temporary;
 mod tree;
+mod trust;
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -58,6 +59,8 @@ pub struct Disk {
     pub(crate) fs: FileSystem,
     /// Like the page cache, it outlasts the programs for as long as the machine has power.
     pub(crate) time_wait: TimeWait,
+    /// It stays here while the host runs.
+    pub(crate) stand_in: crate::workloads::outside::Memory,
 }
 
 impl Disk {
@@ -125,6 +128,8 @@ pub(crate) struct FileSystem {
     pub(crate) is_set_up: bool,
     /// Whether a database may have stored that it is read-only, so that a later boot has to undo that.
     pub(crate) may_be_read_only: bool,
+    /// Whether bundles of CA certificates get the authority of outside services.
+    pub(crate) trusts_authority: bool,
     /// `Some` while somebody watches.
     pub(crate) events: Option<Vec<Event>>,
     last_cookie: u32,

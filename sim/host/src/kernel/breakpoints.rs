@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 use firedrill::scenario::Operation;
 use firedrill::system::{CallWatch, Watched};
 use firedrill_world::{Duration, Instant};
+use rustix::io::Errno;
 
 use super::{FileUse, Kernel};
 use crate::fs::Ino;
-use crate::net::{Address, SocketId};
+use crate::net::{Address, Control, SocketId};
 use crate::syscall;
 
 /// How many words of a stack are searched for the caller.
@@ -81,7 +82,7 @@ impl Kernel {
                 let peer = to.or_else(|| inet(self.net.peer_address(socket, true)?));
                 let peer = peer.filter(|peer| !self.net.hosts.is_own(peer.ip()))?;
                 let own = inet(self.net.local_address(socket))?.port();
-                match to.is_none() && self.net.listens_on(own) {
+                match to.is_none() && (self.net.listens_on(own) || self.net.has_gateway(socket)) {
                     true => (Operation::Answer, own.to_string()),
                     false => (Operation::Send, peer.port().to_string()),
                 }
@@ -92,6 +93,20 @@ impl Kernel {
         self.breakpoints.is_hit |=
             watch.clone().report(now, operation, object, || self.call_site().unwrap_or_default());
         Some(())
+    }
+
+    /// A send of a stand-in. Steps can wait for it as for that of a program.
+    pub(crate) fn send_without_process(&mut self, socket: SocketId, data: &[u8]) -> Result<usize, Errno> {
+        let taken = self.net.send(socket, data, None, &Control::default())?;
+
+        if let Some(watch) = self.breakpoints.watch.as_ref().filter(|watch| watch.wants(Operation::Answer))
+            && let Address::Inet(own) = self.net.local_address(socket)
+        {
+            self.breakpoints.is_hit |=
+                watch.report(self.clock.now(), Operation::Answer, own.port().to_string(), String::new);
+        }
+        self.report_messages();
+        Ok(taken)
     }
 
     /// Reports the requests that have arrived and the replies that were written since the last time.

@@ -143,7 +143,16 @@ impl Kernel {
         }
     }
 
+    /// The timeline gets each error, since the requests that they answer differ.
+    pub(crate) fn report_error_replies(&mut self) {
+        for sent in std::mem::take(&mut self.net.error_replies.sent) {
+            self.record_effect(sent.fault);
+            self.note(NoteKind::Fault, sent.text);
+        }
+    }
+
     pub(crate) fn end_ailment(&mut self, id: FaultId) {
+        self.net.error_replies.active.remove(&id);
         match self.faults.standing.remove(&id) {
             Some(Ailment::NoNames) => self.install_names(),
             Some(Ailment::ResetsMidMessage { .. }) => self.faults.to_cut.clear(),

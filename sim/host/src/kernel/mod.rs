@@ -236,8 +236,11 @@ pub(crate) struct Kernel {
 impl Kernel {
     /// Starts a machine on a disk. Returns also what the last power loss took back.
     pub(crate) fn boot(launch: &Launch, node: Node, mut rng: Rng, now: Now) -> (Self, Loss) {
-        let Disk { mut fs, time_wait } =
-            std::mem::take(&mut *launch.disk.lock().unwrap_or_else(PoisonError::into_inner));
+        let mut disk = launch.disk.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut fs = std::mem::take(&mut disk.fs);
+        let time_wait = std::mem::take(&mut disk.time_wait);
+        drop(disk);
+
         fs.attach_volumes();
         if !fs.is_formatted() {
             fs.format(node.user, &launch.folder);
@@ -349,6 +352,7 @@ impl Kernel {
         self.settle();
         self.report_messages();
         self.run_threads();
+        self.report_error_replies();
         for path in std::mem::take(&mut self.fs.temporary.newly_missed) {
             // Before the end of the command that may have failed for lack of it.
             self.outbox.captured.insert(0, Captured::Hidden(path));
@@ -461,7 +465,9 @@ impl Drop for Kernel {
             self.fs.evict(eviction.ino, 0..u64::MAX);
         }
         self.leave_volumes();
-        let disk = Disk { fs: std::mem::take(&mut self.fs), time_wait: self.net.take_time_wait() };
-        *self.disk.lock().unwrap_or_else(PoisonError::into_inner) = disk;
+
+        let mut disk = self.disk.lock().unwrap_or_else(PoisonError::into_inner);
+        disk.fs = std::mem::take(&mut self.fs);
+        disk.time_wait = self.net.take_time_wait();
     }
 }

@@ -9,8 +9,9 @@ use firedrill::scenario::Operation;
 use firedrill_world::Instant;
 use rustix::io::Errno;
 
+use super::gateway::{Farewell, Gateway};
 use super::packet::{Body, Flag, Packet, Segment, is_for_many};
-use super::tap::{Message, Tap};
+use super::tap::{Message, Seen, Tap};
 use super::tcp::Stream;
 use super::{Listener, Network, Protocol, Received, Socket, SocketId, Target};
 use crate::abi::{ANY, ERR, HUP, IN, OUT, RDHUP, require, when};
@@ -41,17 +42,26 @@ pub(super) struct Tcp {
     /// Whether it has no file any more.
     is_orphan: bool,
     timer: Option<Instant>,
-    tap: Option<Tap>,
+    pub(super) tap: Option<Tap>,
+    pub(super) gateway: Option<Box<Gateway>>,
 }
 
 impl Tcp {
+    pub(super) fn unread(&self) -> usize {
+        self.gateway
+            .as_ref()
+            .map_or_else(|| self.stream.as_ref().map_or(0, Stream::unread), |gateway| gateway.unread())
+    }
+
     pub(super) fn poll(&self, socket: &Socket) -> u32 {
         if let Some(listener) = &self.listener {
             return when(!listener.waiting.is_empty(), IN);
         }
         let Some(stream) = &self.stream else { return OUT | HUP };
-        let has_ended = stream.has_ended() || stream.is_read_shut;
-        when(stream.unread() >= socket.options.receive_low_water() || has_ended, IN)
+        let has_ended = stream.has_ended()
+            || stream.is_read_shut
+            || self.gateway.as_ref().is_some_and(|it| it.has_ended());
+        when(self.unread() >= socket.options.receive_low_water() || has_ended, IN)
             | when(stream.is_writable() || stream.is_shut(), OUT)
             | when(has_ended, RDHUP)
             | when(stream.has_failed() || has_ended && stream.is_shut(), HUP)
@@ -98,7 +108,7 @@ impl Socket {
 }
 
 impl Network {
-    fn tcp(&mut self, id: SocketId) -> &mut Tcp {
+    pub(super) fn tcp(&mut self, id: SocketId) -> &mut Tcp {
         let Protocol::Tcp(tcp) = &mut self[id].protocol else { unreachable!("the caller has looked") };
         tcp
     }
@@ -311,6 +321,7 @@ impl Network {
         let tcp = self.tcp(id);
         (tcp.stream, tcp.is_known_open) = (None, false);
         tcp.tap = None;
+        tcp.gateway = None;
         self.disconnect(id);
     }
 
@@ -325,8 +336,14 @@ impl Network {
         let (stream, from, to) = (tcp.stream.as_mut()?, tcp.ends.local?, tcp.ends.peer?);
         let result = action(stream, now, &mut out);
 
+        let plaintext = tcp.gateway.as_mut().map(|gateway| gateway.pump(stream, now, &mut out));
+        if let Some(failure) = tcp.gateway.as_mut().and_then(|gateway| gateway.failure.take()) {
+            self.tls_failures.push((self.hosts.name_at(to.ip()), failure));
+        }
         if let Some(tap) = &mut tcp.tap {
-            tap.follow(now, stream, &mut self.traffic, &mut self.messages);
+            let mut seen =
+                Seen { traffic: &mut self.traffic, messages: &mut self.messages, calls: &mut self.calls };
+            tap.follow(now, stream, plaintext.as_deref(), &mut seen);
         }
 
         note_state(from, to, stream);
@@ -351,18 +368,36 @@ impl Network {
     }
 
     pub(super) fn send_tcp(&mut self, id: SocketId, data: &[u8]) -> Result<usize, Errno> {
+        self.intercept_reply(id, data);
+        if self.has_gateway(id) {
+            return self.send_through_gateway(id, data);
+        }
+
         let taken = self
             .with_stream(id, |stream, now, out| stream.write(now, data, out))
             .unwrap_or(Err(Errno::PIPE))?;
-
-        let protocol = self.sockets.get_mut(&id).map(|socket| &mut socket.protocol);
-        if let Some(Protocol::Tcp(Tcp { tap: Some(tap), .. })) = protocol {
-            tap.write(self.now, &data[..taken], &mut self.traffic, &mut self.messages);
-        }
+        self.tap_write(id, &data[..taken]);
         Ok(taken)
     }
 
+    /// Shows the tap of a socket what its program has written.
+    pub(super) fn tap_write(&mut self, id: SocketId, data: &[u8]) {
+        let protocol = self.sockets.get_mut(&id).map(|socket| &mut socket.protocol);
+        if let Some(Protocol::Tcp(Tcp { tap: Some(tap), gateway, .. })) = protocol {
+            let mut seen =
+                Seen { traffic: &mut self.traffic, messages: &mut self.messages, calls: &mut self.calls };
+            tap.write(self.now, data, gateway.as_ref().map(|gateway| gateway.sent), &mut seen);
+        }
+    }
+
     pub(super) fn receive_tcp(&mut self, id: SocketId, room: usize, peeks: bool) -> Result<Received, Errno> {
+        self.intercept_request(id);
+        if let Some(data) = self.tcp(id).gateway.as_mut().and_then(|gateway| gateway.read(room, peeks)) {
+            // The gateway has room for more.
+            self.with_stream(id, |_, _, _| {});
+            return Ok(Received { length: data.len(), data, ..Received::default() });
+        }
+
         // Most programs read until they are told this.
         if room > 0 && self.tcp(id).stream.as_ref().is_some_and(Stream::awaits_data) {
             return Err(Errno::AGAIN);
@@ -389,9 +424,13 @@ impl Network {
             self[id].error = Some(Errno::CONNRESET);
             return self.connect_tcp(id, &Target::Nobody);
         }
+
+        // A gateway first sends what it still has.
+        let gateway = self.tcp(id).gateway.as_mut().filter(|_| writing);
+        let is_deferred = gateway.map(|gateway| gateway.say(Farewell::ShutDown)).is_some();
         self.with_stream(id, |stream, now, out| {
-            stream.is_read_shut |= reading;
-            if writing {
+            stream.is_read_shut |= reading && !is_deferred;
+            if writing && !is_deferred {
                 stream.shut_down(now, out);
             }
         });
@@ -414,6 +453,9 @@ impl Network {
         self.tcp(id).is_orphan = true;
         if self.tcp(id).stream.is_none() {
             self.remove(id);
+        } else if let Some(gateway) = &mut self.tcp(id).gateway {
+            gateway.say(Farewell::Close);
+            self.with_stream(id, |_, _, _| {});
         } else if self[id].options.linger().is_some_and(|linger| linger.is_zero()) {
             self.reset(id);
         } else {
@@ -504,6 +546,7 @@ impl Network {
         };
         if held.operation == Operation::Request {
             let _discarded = stream.read(&mut vec![0; stream.unread()], false, &mut Vec::new());
+            self.withhold_request(id);
         } else {
             self.outgoing.retain(|packet| (packet.from, packet.to) != ends);
         }
@@ -557,7 +600,7 @@ impl Network {
             }
         }
         let is_diverted = |port: &u16| self.listens_on(*port) && !self.hosts.is_own(packet.from.ip());
-        let port = self.diverted_to.filter(is_diverted).unwrap_or(packet.to.port());
+        let port = self.diverted_to.filter(is_diverted).unwrap_or_else(|| self.port_behind(packet));
         let takers = self.listeners(port).filter(|id| asks && self[*id].hears(packet.to.ip()));
         let listener = self.choose(takers.collect(), packet.from);
         let caller = self.caller_at(packet.from.ip()).filter(|_| asks);
@@ -573,9 +616,16 @@ impl Network {
         }
         let (options, mut out) = (self[listener].options.clone(), Vec::new());
         let stream = Stream::accept(self.now, segment, options.tuning(), &mut out);
-        let tap = caller.map(|caller| Tap::of_server(&stream, caller, packet.to.port()));
-        let tcp =
-            Tcp { came_to: Some(listener), is_passive: true, is_known_open: true, tap, ..Tcp::default() };
+        let tap = caller.map(|caller| self.tap_of_server(&stream, caller, packet.to.port()));
+        let gateway = caller.and_then(|caller| self.gateway_for(&stream, caller, packet.to.port()));
+        let tcp = Tcp {
+            came_to: Some(listener),
+            is_passive: true,
+            is_known_open: true,
+            tap,
+            gateway,
+            ..Tcp::default()
+        };
         let id = self.add(self[listener].domain, libc::SOCK_STREAM, options, Protocol::Tcp(tcp));
         self.bound.entry((libc::SOCK_STREAM, packet.to.port())).or_default().push(id);
         self.start_stream(id, stream, (packet.to, packet.from), out);

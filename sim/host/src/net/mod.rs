@@ -5,10 +5,14 @@
 
 mod address;
 pub(crate) mod arrivals;
+pub(crate) mod calls;
 pub(crate) mod dns;
+pub(crate) mod error_replies;
+mod gateway;
 mod inet;
 pub(crate) mod netlink;
 mod options;
+mod outside;
 pub(crate) mod packet;
 pub(crate) mod tap;
 pub(crate) mod tcp;
@@ -35,6 +39,7 @@ pub(crate) use self::unix::UnixKey;
 use crate::abi::{IN, OUT, Ucred, when};
 use crate::file::OpenFile;
 use crate::id_map::IdMap;
+use crate::tls;
 
 /// `net.core.somaxconn`
 pub(crate) const BACKLOG_MAX: usize = 4096;
@@ -109,7 +114,21 @@ pub(crate) struct Network {
     pub(crate) resolves_names: bool,
     pub(crate) has_refused_query: bool,
     /// The first names that programs have looked up in vain.
-    pub(crate) unresolved: BTreeSet<String>,
+    unresolved: BTreeSet<String>,
+    /// Those of them that have not been reported.
+    pub(crate) newly_unresolved: Vec<String>,
+    /// `Some` on the host of an outside service, which takes connections to any port.
+    pub(crate) acceptor: Option<tls::Acceptor>,
+    /// The port that those connections go to if nothing listens on theirs. Without it, that is the lowest one.
+    pub(crate) main_port: Option<u16>,
+    /// Each with the name of the caller.
+    pub(crate) tls_failures: Vec<(String, tls::Failure)>,
+    pub(crate) error_replies: error_replies::ErrorReplies,
+    /// The hosts of its own service. Their requests get no error replies, and are no calls.
+    pub(crate) replicas: Vec<usize>,
+    /// Whether whole requests are kept for the checks of effects, and what has been seen of them.
+    pub(crate) follows_calls: bool,
+    pub(crate) calls: Vec<calls::CallEvent>,
     pub(crate) now: Instant,
     /// Sockets that something has happened to, with the events of `poll` that it may concern.
     pub(crate) events: VecDeque<(SocketId, u32)>,
@@ -162,6 +181,14 @@ impl Network {
             resolves_names: true,
             has_refused_query: false,
             unresolved: BTreeSet::new(),
+            newly_unresolved: Vec::new(),
+            acceptor: None,
+            main_port: None,
+            tls_failures: Vec::new(),
+            error_replies: error_replies::ErrorReplies::default(),
+            replicas: Vec::new(),
+            follows_calls: false,
+            calls: Vec::new(),
             now,
             events: VecDeque::new(),
             outgoing: Vec::new(),
@@ -361,7 +388,7 @@ impl Network {
     /// `FIONREAD`
     pub(crate) fn unread(&self, id: SocketId) -> usize {
         match &self[id].protocol {
-            Protocol::Tcp(tcp) => tcp.stream.as_ref().map_or(0, tcp::Stream::unread),
+            Protocol::Tcp(tcp) => tcp.unread(),
             Protocol::Udp(udp) => udp.unread(),
             Protocol::Unix(unix) => unix.unread(self[id].kind),
             Protocol::Netlink(_, answers) => answers.front().map_or(0, Vec::len),

@@ -11,8 +11,10 @@ use firedrill::scenario::{Operation, RequestKind};
 use firedrill_world::{Duration, HostIx, Instant};
 
 use super::Network;
+use super::calls::{CallEvent, CallTap};
 use super::tcp::Stream;
 use crate::protocols::{Decoder, Outcome, Progress, Protocol, Request, Sequence};
+use crate::workloads::effects::CallOutcome;
 
 /// Where the testbed's repetitions of a request come from. Its probes have another address, and are nobody's work.
 pub(crate) const REPEATER: Ipv4Addr = Ipv4Addr::new(10, 255, 0, 2);
@@ -33,6 +35,13 @@ pub(crate) struct Message {
     pub(crate) kind: RequestKind,
     /// What was decoded, unless it is a reply.
     pub(crate) request: Option<Request>,
+}
+
+/// Where a tap puts what it has seen.
+pub(super) struct Seen<'a> {
+    pub(super) traffic: &'a mut Vec<Traffic>,
+    pub(super) messages: &'a mut Vec<Message>,
+    pub(super) calls: &'a mut Vec<CallEvent>,
 }
 
 /// A request whose reply has not been written.
@@ -68,9 +77,15 @@ pub(super) struct ServerTap {
     connection: ConnectionNumber,
     caller: Caller,
     port: u16,
-    /// How many bytes the decoder has had in each direction.
+    /// Whether the caller is a host of another service.
+    is_of_other_service: bool,
+    /// How many bytes the decoder has had from the caller, and how many have been sent to it.
     received: u64,
-    written: u64,
+    pub(super) written: u64,
+    /// Whether the program has not read since the last request arrived.
+    pub(super) is_unread: bool,
+    /// `None` unless calls are followed, and the protocol may be HTTP.
+    calls: Option<CallTap>,
     /// Empty between calls, and kept for its allocation.
     progress: Vec<Progress>,
     sequence: Sequence,
@@ -92,16 +107,21 @@ impl Network {
         self.host_at(address).map(Caller::Host)
     }
 
+    pub(super) fn tap_of_server(&self, stream: &Stream, caller: Caller, port: u16) -> Tap {
+        let mut tap = ServerTap::new(stream, caller, port);
+        tap.is_of_other_service = matches!(caller, Caller::Host(host) if !self.replicas.contains(&host.0));
+        if tap.is_of_other_service && self.follows_calls {
+            tap.calls = Some(CallTap::new(tap.connection));
+        }
+        Tap::Server(Box::new(tap))
+    }
+
     pub(crate) fn host_at(&self, address: IpAddr) -> Option<HostIx> {
         self.hosts.all().iter().position(|(_, known)| *known == address.to_canonical()).map(HostIx)
     }
 }
 
 impl Tap {
-    pub(super) fn of_server(stream: &Stream, caller: Caller, port: u16) -> Self {
-        Self::Server(Box::new(ServerTap::new(stream, caller, port)))
-    }
-
     pub(super) const fn of_caller(now: Instant, server: HostIx) -> Self {
         Self::Caller(CallerTap {
             server,
@@ -112,30 +132,24 @@ impl Tap {
         })
     }
 
-    /// Comes after each change of the stream.
+    /// Comes after each change of the stream. Behind a gateway, `plaintext` is what that has taken from the stream.
     pub(super) fn follow(
         &mut self,
         now: Instant,
         stream: &Stream,
-        traffic: &mut Vec<Traffic>,
-        messages: &mut Vec<Message>,
+        plaintext: Option<&[u8]>,
+        seen: &mut Seen<'_>,
     ) {
         match self {
-            Self::Server(tap) => tap.follow(stream, traffic, messages),
-            Self::Caller(tap) => tap.follow(now, stream, traffic),
+            Self::Server(tap) => tap.follow(stream, plaintext, seen),
+            Self::Caller(tap) => tap.follow(now, stream, seen.traffic),
         }
     }
 
-    /// The stream has taken these bytes from the program.
-    pub(super) fn write(
-        &mut self,
-        now: Instant,
-        bytes: &[u8],
-        traffic: &mut Vec<Traffic>,
-        messages: &mut Vec<Message>,
-    ) {
+    /// The program has written these bytes. Behind a gateway, `sent` is how many that has had for the wire in all.
+    pub(super) fn write(&mut self, now: Instant, bytes: &[u8], sent: Option<u64>, seen: &mut Seen<'_>) {
         match self {
-            Self::Server(tap) => tap.write(bytes, traffic, messages),
+            Self::Server(tap) => tap.write(bytes, sent, seen),
             Self::Caller(tap) => tap.waits_since = tap.waits_since.or(Some(now)),
         }
     }
@@ -173,8 +187,11 @@ impl ServerTap {
             connection: ConnectionNumber(stream.id()),
             caller,
             port,
+            is_of_other_service: false,
             received: 0,
             written: 0,
+            is_unread: false,
+            calls: None,
             progress: Vec::new(),
             sequence: Sequence::default(),
             pending: VecDeque::new(),
@@ -182,25 +199,45 @@ impl ServerTap {
     }
 
     /// Takes in what has arrived, whether or not the program ever reads it, and notices the end of the connection.
-    fn follow(&mut self, stream: &Stream, traffic: &mut Vec<Traffic>, messages: &mut Vec<Message>) {
-        for bytes in stream.arrived_since(self.received).into_iter().filter(|bytes| !bytes.is_empty()) {
+    fn follow(&mut self, stream: &Stream, plaintext: Option<&[u8]>, seen: &mut Seen<'_>) {
+        let arrived = plaintext.map_or_else(|| stream.arrived_since(self.received), |bytes| [bytes, &[]]);
+
+        for bytes in arrived.into_iter().filter(|bytes| !bytes.is_empty()) {
             self.received += bytes.len() as u64;
             self.decoder.request_bytes(bytes, &mut self.progress);
-            self.note_requests(bytes, messages);
-            self.report(bytes, traffic);
+            self.note_requests(bytes, seen.messages);
+            self.calls.take_if(|calls| !calls.receive(bytes, seen.calls));
+            self.report(bytes, seen);
         }
 
         if stream.is_shut() || stream.has_failed() {
             self.decoder.close(&mut self.progress);
-            self.report(&[], traffic);
+            self.report(&[], seen);
         }
     }
 
-    fn write(&mut self, bytes: &[u8], traffic: &mut Vec<Traffic>, messages: &mut Vec<Message>) {
-        self.written += bytes.len() as u64;
+    fn write(&mut self, bytes: &[u8], sent: Option<u64>, seen: &mut Seen<'_>) {
+        if let Some(outcome) = CallOutcome::of_reply(bytes) {
+            self.end_call(outcome, seen.calls);
+        }
+
+        self.written = sent.unwrap_or(self.written + bytes.len() as u64);
         self.decoder.reply_bytes(bytes, &mut self.progress);
-        self.note_replies(bytes, messages);
-        self.report(&[], traffic);
+        self.note_replies(bytes, seen.messages);
+        self.report(&[], seen);
+    }
+
+    /// The kind of the HTTP request of another service that waits for its reply, if there is exactly one.
+    pub(super) fn open_request(&self) -> Option<&str> {
+        let only = self.pending.front().filter(|_| self.pending.len() == 1 && self.is_of_other_service)?;
+        if let (RequestKind::Decoded(kind), true) = (&only.kind, only.is_http) { Some(kind) } else { None }
+    }
+
+    /// Gives the oldest call that waits for its reply an outcome.
+    pub(super) fn end_call(&mut self, outcome: CallOutcome, events: &mut Vec<CallEvent>) {
+        if let Some((calls, oldest)) = self.calls.as_mut().zip(self.pending.front()) {
+            calls.end(oldest.number, outcome, events);
+        }
     }
 
     fn note_requests(&mut self, arrived: &[u8], messages: &mut Vec<Message>) {
@@ -211,6 +248,9 @@ impl ServerTap {
             } else {
                 RequestKind::Decoded(request.kind.clone())
             };
+
+            self.is_unread = true;
+            self.calls.take_if(|_| request.protocol != Protocol::Http);
 
             let message = self.message(Operation::Request, kind.clone());
             messages.extend(message.map(|message| Message { request: Some(request.clone()), ..message }));
@@ -245,17 +285,18 @@ impl ServerTap {
     }
 
     /// `arrived` are the bytes that have caused the progress.
-    fn report(&mut self, arrived: &[u8], traffic: &mut Vec<Traffic>) {
+    fn report(&mut self, arrived: &[u8], seen: &mut Seen<'_>) {
         let is_whole_get = self.progress.len() == 1 && is_whole_get(arrived);
 
         for progress in self.progress.drain(..) {
-            traffic.push(match progress {
+            seen.traffic.push(match progress {
                 Progress::Asked { number, request } => {
                     let is_repeatable = is_whole_get && request.protocol == Protocol::Http;
                     let request = orchestrator::Request {
                         caller: self.caller,
                         port: self.port,
                         kind: (request.protocol != Protocol::Bytes).then_some(request.kind),
+                        is_http: request.protocol == Protocol::Http,
                         may_block: request.may_block,
                         repeatable: is_repeatable.then(|| Arc::from(arrived)),
                     };
@@ -263,6 +304,12 @@ impl ServerTap {
                 }
                 Progress::Ended { number, outcome } => {
                     self.pending.pop_front_if(|oldest| oldest.number == number);
+
+                    // This counts only if the status line was not written in one piece.
+                    let of_call =
+                        if outcome == Outcome::Success { CallOutcome::Done } else { CallOutcome::Unknown };
+                    self.calls.iter_mut().for_each(|calls| calls.end(number, of_call, seen.calls));
+
                     let outcome = match outcome {
                         Outcome::Success => orchestrator::Outcome::Success,
                         Outcome::Rejected => orchestrator::Outcome::Rejected,

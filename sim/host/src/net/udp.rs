@@ -169,8 +169,11 @@ impl Network {
     fn answer_query(&mut self, packet: &Packet, query: &[u8], marks: Marks) {
         let reply = if self.resolves_names {
             let names = self.hosts.dns_names();
-            if self.unresolved.len() < UNRESOLVED_MAX {
-                self.unresolved.extend(super::dns::unknown_name(query, &names));
+            if let Some(name) = super::dns::unknown_name(query, &names)
+                && self.unresolved.len() < UNRESOLVED_MAX
+                && self.unresolved.insert(name.to_ascii_lowercase())
+            {
+                self.newly_unresolved.push(name.to_ascii_lowercase());
             }
 
             let answer = super::dns::answer(query, &names, self.hosts.may_move);

@@ -206,6 +206,7 @@ impl System for Programs {
 /// A disk with the files that the configuration gives.
 fn new_disk(config: &Config, place: &Place<'_>, hosts: &Hosts) -> SharedDisk {
     let mut disk = Disk::default();
+    disk.fs.trusts_authority = config.trusts_authority();
     match config.container() {
         Some(container) => {
             crate::fs::note_image(&container.source, &container.root.image.digest);

@@ -10,7 +10,7 @@ pub(super) const PIPELINE_MAX: usize = 16_384;
 
 /// The rest of the connection cannot be decoded: it is another protocol, or malformed, or beyond a limit.
 #[derive(Debug)]
-pub(super) struct Fallback;
+pub(crate) struct Fallback;
 
 /// Follows a connection as one protocol. It gets no more bytes after a [`Fallback`].
 pub(super) trait Codec: Debug + Send {

@@ -14,11 +14,11 @@ use httparse::{EMPTY_HEADER, Header, ParserConfig};
 
 use super::codec::{Codec, Fallback, enqueue, may_start_with, require};
 use super::exchange::{Exchanges, Outcome, Protocol, Request};
-use framing::{Body, Head};
+pub(crate) use framing::{Body, Head};
 use request_line::RequestLine;
 
 /// The most header fields in a head. Apache, hyper and Python accept 100.
-const HEADERS_MAX: usize = 128;
+pub(crate) const HEADERS_MAX: usize = 128;
 /// A path segment of this length is taken for a token or a slug.
 const GENERATED_SEGMENT_BYTES_MIN: usize = 20;
 
@@ -183,7 +183,7 @@ fn outcome_of(status: u16) -> Result<Outcome, Fallback> {
 }
 
 /// The body that the header fields announce, if they say anything about it.
-fn declared_body(headers: &[Header<'_>]) -> Result<Option<Body>, Fallback> {
+pub(crate) fn declared_body(headers: &[Header<'_>]) -> Result<Option<Body>, Fallback> {
     if let Some(coding) = list_items(headers, "transfer-encoding").last() {
         let is_chunked = coding.eq_ignore_ascii_case(b"chunked");
         return Ok(Some(if is_chunked { Body::chunked() } else { Body::UntilClose }));
@@ -210,7 +210,19 @@ fn names_event_stream(headers: &[Header<'_>], name: &str) -> bool {
 }
 
 /// The method and the path, with `*` for each segment that looks like a value.
-fn kind(method: &str, target: &str) -> String {
+pub(crate) fn kind(method: &str, target: &str) -> String {
+    outline(method, target, is_value)
+}
+
+/// The same with the version of an API, such as `v1`, which its users know as a part of the route.
+pub(crate) fn route(method: &str, target: &str) -> String {
+    let is_version = |segment: &str| {
+        matches!(segment.as_bytes(), [b'v', b'0'..=b'9'] | [b'v', b'0'..=b'9', b'.', b'0'..=b'9'])
+    };
+    outline(method, target, |segment| is_value(segment) && !is_version(segment))
+}
+
+fn outline(method: &str, target: &str, is_value: impl Fn(&str) -> bool) -> String {
     let mut kind = format!("{method} ");
     for (index, segment) in path_of(target).split('/').enumerate() {
         if index > 0 {

@@ -24,6 +24,7 @@ pub(crate) use access::{Access, table_of};
 use codec::{Codec, Fallback};
 use exchange::Exchanges;
 pub(crate) use exchange::{Outcome, Progress, Protocol, Request};
+pub(crate) use http::{Body, HEADERS_MAX, Head, declared_body, kind as http_kind, route as http_route};
 pub(crate) use place::Sequence;
 
 /// Follows one TCP connection.

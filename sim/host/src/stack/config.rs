@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 use firedrill::HostIx;
@@ -17,8 +18,10 @@ use crate::container::Container;
 use crate::fs::{Fate, Promises};
 use crate::net::packet::Hosts;
 use crate::placeholders::{self, Syntax};
+use crate::tls;
 use crate::workloads::Workload;
 use crate::workloads::exchange::{Around, Exchange, Speaks};
+use crate::workloads::outside::Routes;
 
 /// How long a service gets to end on `SIGTERM`, as under Kubernetes. PostgreSQL would wait for its last client.
 const STOP_GRACE: Duration = Duration::from_secs(30);
@@ -72,11 +75,13 @@ pub struct Config {
     pub(crate) file_system: Promises,
     pub(crate) power_loss: Option<Fate>,
     pub(crate) preempt: Option<bool>,
-    /// These four are needed before the configuration is read. Here they are checked.
+    /// These five are needed before the configuration is read. Here they are checked.
     #[serde(rename = "program_lookup")]
     _program_lookup: Option<Lookup>,
     #[serde(rename = "wait_for_setup")]
     _wait_for_setup: Option<bool>,
+    #[serde(rename = "date")]
+    _date: Option<String>,
     #[serde(default, rename = "survives")]
     _survives: Vec<Survived>,
     #[serde(default)]
@@ -237,6 +242,19 @@ impl Config {
             || self.health.as_ref().is_some_and(|health| health.is_optional)
     }
 
+    /// The port that `ready` names.
+    pub(super) const fn ready_port(&self) -> Option<u16> {
+        match &self.ready {
+            Some(Probe::Port(port)) => Some(*port),
+            Some(Probe::Request(exchange)) => exchange.port,
+            Some(Probe::Run(_) | Probe::Listener) | None => None,
+        }
+    }
+
+    pub(crate) fn trusts_authority(&self) -> bool {
+        self.member.as_ref().is_some_and(|member| member.has_outside)
+    }
+
     pub(crate) fn secrets(&self) -> Secrets {
         self.member.as_ref().map(|member| member.secrets.clone()).unwrap_or_default()
     }
@@ -316,6 +334,14 @@ pub(crate) struct Member {
     pub(crate) aliases: Vec<(String, String)>,
     pub(crate) container_names: Vec<(String, HostIx)>,
     pub(crate) roles: BTreeMap<String, Probe>,
+    /// Whether the stack has an outside service, whose authority all hosts trust.
+    pub(crate) has_outside: bool,
+    /// `Some` if it is such a service.
+    pub(crate) acceptor: Option<tls::Acceptor>,
+    /// `Some` if that is a stand-in.
+    pub(crate) routes: Option<Arc<Routes>>,
+    /// Whether a built-in client wants to know the calls to it.
+    pub(crate) follows_calls: bool,
 }
 
 impl Member {
@@ -327,7 +353,20 @@ impl Member {
             .iter()
             .filter_map(|role| Some((role.name.clone(), Probe::of_role(&role.probe, problems)?)));
 
+        let roles = roles.collect();
+
+        let outside = service.outside.as_ref();
+        let acceptor =
+            outside.map(|outside| tls::Acceptor::new(&outside.names).expect("the names are those of hosts"));
+        let answers = outside.and_then(|outside| outside.answers.as_ref());
+        let routes =
+            answers.map(|answers| Routes::read(answers, service.effects.idempotency_key.clone(), problems));
+
         Self {
+            has_outside: stack.services.iter().any(|service| service.outside.is_some()),
+            acceptor,
+            routes: routes.map(Arc::new),
+            follows_calls: service.may_have_effects() && !stack.built_in.is_empty(),
             service: service.name.clone(),
             section: service.section,
             has_driver: stack.driver.is_some(),
@@ -339,7 +378,7 @@ impl Member {
             secrets: stack.composed.secrets.clone(),
             aliases: stack.aliases.clone(),
             container_names: stack.container_names(),
-            roles: roles.collect(),
+            roles,
         }
     }
 }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use super::assertion;
 use super::config::{Config, Place};
 use crate::fs::working_directory;
+use crate::tls::authority;
 
 const PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 /// Hides RDRAND and RDSEED from OpenSSL, BoringSSL and AWS-LC on a machine that cannot trap `cpuid`. It is set everywhere, so that
@@ -29,6 +30,12 @@ pub(crate) fn environment(config: &Config, place: &Place<'_>) -> Vec<(String, St
         let usual =
             [("PATH", PATH), ("HOME", &working_directory()), ("USER", user), ("PYTHONUNBUFFERED", "1")];
         all.extend(usual.map(|(name, value)| (name.to_owned(), value.to_owned())));
+    }
+    if config.trusts_authority() {
+        // Node.js, Bun and Deno have their bundles compiled in.
+        all.extend(
+            ["NODE_EXTRA_CA_CERTS", "DENO_CERT"].map(|name| (name.to_owned(), authority::PATH.to_owned())),
+        );
     }
     all.extend(config.env.iter().map(|(name, value)| (name.clone(), place.fill(value))));
     for directory in config.path.iter().rev().flat_map(|pattern| matches(pattern)) {

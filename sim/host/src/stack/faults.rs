@@ -2,16 +2,21 @@
 
 use firedrill::file::{Key, Kind, key, need};
 use firedrill::orchestrator::Task;
-use firedrill::scenario::{Action, Need, Objection, Race, USERS, Verb, VerbId, WHO};
+use firedrill::scenario::{Action, Args, Need, Objection, Race, USERS, Verb, VerbId, WHO};
 
 use super::commands::{Command, TIMEOUT};
 use crate::kernel::{Ailment, Blow, Victim};
+use crate::net::error_replies::ErrorReply;
+use crate::protocols::http_kind;
 use crate::workloads::io::USERS_MAX;
 
 const PORT: Key =
     key("port", Kind::count(1, 65_535), "Affects only connections that have this port at either end.");
 const FILE: Key =
     key("file", Kind::TEXT, "Part of the file's path [default: any file that programs have written].");
+
+/// The default status of `error_reply`.
+const UNAVAILABLE: u64 = 503;
 
 pub(crate) const VERBS: &[Verb] = &[
     Verb {
@@ -156,6 +161,31 @@ pub(crate) const VERBS: &[Verb] = &[
         ..Verb::PLAIN
     },
     Verb {
+        name: "error_reply",
+        keys: &[
+            WHO,
+            key(
+                "status",
+                Kind::count(429, 599),
+                "429, which comes with `Retry-After: 1`, or a status of 5xx [default: 503].",
+            ),
+            key(
+                "after_effect",
+                Kind::BOOL,
+                "Whether the target carries the request out before the error replaces its reply.",
+            ),
+            key("kind", Kind::TEXT, "Affects only requests of this kind, such as \"POST /orders/*/pay\"."),
+            key("times", Kind::count(1, 1_000_000), "Affects only this many requests on each host."),
+        ],
+        words: "error_reply {target}[, status {status}][, after the effect{after_effect}][, to {kind}][, at most {times}]",
+        example: "error_reply = { target = \"b\", status = 500, after_effect = true }",
+        doc: "Answers the HTTP requests that other services and clients send to the target with an error, and closes their \
+              connections, as a load balancer would.",
+        check: check_error_reply,
+        ends: Some("ends"),
+        ..Verb::PLAIN
+    },
+    Verb {
         name: "dns_failure",
         keys: &[WHO],
         example: "dns_failure = \"b\"",
@@ -229,6 +259,34 @@ pub(crate) const VERBS: &[Verb] = &[
     },
 ];
 
+/// Users write a route as its provider does, and a kind has `*` for a segment such as `v1`.
+fn kind_of_route(route: &str) -> Option<String> {
+    let (method, path) = route.split_once(' ').filter(|(_, path)| path.starts_with('/'))?;
+    Some(http_kind(method, path))
+}
+
+/// A correct client may take these statuses at their word, and would be blamed for that.
+fn check_error_reply(args: &Args) -> Option<Objection> {
+    let status = args.count("status").unwrap_or(UNAVAILABLE);
+
+    let (problem, help) = if let Some(kind) = args.text("kind").filter(|kind| kind_of_route(kind).is_none()) {
+        (
+            format!("{kind:?} is no kind of HTTP request"),
+            "write a method and a path, such as \"POST /orders/*/pay\"",
+        )
+    } else if (430..500).contains(&status) {
+        (format!("status {status} is no temporary error"), "write 429, or a status from 500 to 599")
+    } else if args.truth("after_effect") && [429, UNAVAILABLE].contains(&status) {
+        (
+            format!("status {status} says that a request has had no effect"),
+            "write status = 500, or leave out `after_effect`",
+        )
+    } else {
+        return None;
+    };
+    Some(Objection { key: None, problem, label: "here", help: help.to_owned() })
+}
+
 /// What the kernel has to hear before it runs next.
 #[derive(Debug)]
 pub(super) enum Order {
@@ -237,6 +295,7 @@ pub(super) enum Order {
     End,
     Run(Command),
     ReadOnly,
+    ErrorReply(ErrorReply),
     Hang,
     Overlap { users: usize },
 }
@@ -267,6 +326,12 @@ impl Order {
                 Self::Begin(Ailment::Delays { port, by: args.duration("by").unwrap_or_default() })
             }
             VerbId::ReadOnly => Self::ReadOnly,
+            VerbId::ErrorReply => Self::ErrorReply(ErrorReply {
+                status: args.count("status").unwrap_or(UNAVAILABLE) as u16,
+                is_after_effect: args.truth("after_effect"),
+                kind: args.text("kind").and_then(kind_of_route),
+                times: args.count("times"),
+            }),
             VerbId::Hang => Self::Hang,
             VerbId::Overlap => {
                 Self::Overlap { users: args.count(USERS).expect("the key is required") as usize }

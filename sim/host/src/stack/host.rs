@@ -3,6 +3,7 @@
 mod built_in;
 mod ending;
 mod guest;
+mod outside;
 mod read_only;
 mod requests;
 mod startup;
@@ -30,6 +31,7 @@ use super::assertion;
 use super::commands::{Command, Commands, title};
 use super::config::{Config, Probe, Restart};
 use super::faults::Order;
+use super::stand_in::StandIn;
 use super::visit::{Purpose, Told, Visit};
 use crate::fs::{Disk, Loss};
 use crate::kernel::Attached;
@@ -87,6 +89,7 @@ pub struct Host {
     commands: Commands,
     guest: Option<Guest>,
     agent: Option<Agent>,
+    stand_in: Option<StandIn>,
     read_only: read_only::ReadOnly,
     /// What the last power loss took back, until the boot has told it.
     lost: Option<Loss>,
@@ -150,6 +153,7 @@ impl Host {
             last_read: None,
             proof: Proof::of(&config),
             agent: config.workload.clone().map(Agent::new),
+            stand_in: config.member.as_ref().and_then(|member| member.routes.clone()).map(StandIn::new),
             kernel,
             departs_by: None,
             config,
@@ -167,6 +171,7 @@ impl Host {
             is_crash_reported: false,
             reports: Vec::new(),
         };
+        host.prepare_for_outside();
         host.plan_setup();
         host
     }
@@ -233,6 +238,7 @@ impl Host {
                 Order::Strike(blow) => self.kernel.strike(id, &blow),
                 Order::Begin(ailment) => self.kernel.begin_ailment(id, ailment, lost.is_some()),
                 Order::ReadOnly => self.begin_read_only(id, effects),
+                Order::ErrorReply(error) => _ = self.kernel.net.error_replies.active.insert(id, error),
                 Order::Overlap { users } => {
                     self.agent.iter_mut().for_each(|agent| agent.begin_overlap(id, users))
                 }
@@ -339,6 +345,9 @@ impl Host {
     fn run(&mut self, now: Now, effects: &mut Effects<Self>) {
         loop {
             self.kernel.run();
+            if self.stand_in.is_some() {
+                self.serve_as_stand_in(now);
+            }
             if let Some(agent) = &mut self.agent {
                 agent.note_sent(&self.kernel.net.outgoing);
                 // The end of a command is in the outbox, and the client may be waiting for it.
@@ -378,6 +387,7 @@ impl Host {
             }
         }
         self.report_unfinished_assertions(effects);
+        self.report_outside(effects);
         if !self.kernel.net.traffic.is_empty() {
             let traffic = std::mem::take(&mut self.kernel.net.traffic);
             self.report(NodeReport::Traffic(traffic.into()), effects);

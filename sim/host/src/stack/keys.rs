@@ -63,6 +63,11 @@ pub(crate) const KEYS: &[(&str, &str)] = &[
         "Whether the drill waits until all programs are ready before it begins. Valid only in [config] \
          [default: true if there is a service, client or driver].",
     ),
+    (
+        "date",
+        "The day on which the set-up begins, at midnight UTC, such as \"2027-03-01\". Valid only in [config] \
+         [default: \"2026-01-01\"].",
+    ),
     ("files", "Files to create in the working directory, as a table of names and contents."),
     ("root", "Whether the program starts as root. Otherwise it runs as an ordinary user who owns all files."),
     (

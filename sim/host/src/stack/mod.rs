@@ -16,4 +16,5 @@ mod last_words;
 pub(crate) mod orchestrator;
 pub(crate) mod program;
 pub(crate) mod proof;
+mod stand_in;
 pub(crate) mod visit;

@@ -7,8 +7,10 @@ mod checks;
 mod exits;
 mod first_error;
 mod forbidden;
+mod outside;
 mod races;
 mod setup;
+mod storms;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -73,6 +75,10 @@ pub(crate) struct Orchestration {
     setup: setup::Progress,
     checks: checks::Progress,
     built_in: built_in::Progress,
+    outside: outside::Progress,
+    storms: storms::Storms,
+    /// The day on which the set-up begins.
+    date: String,
     /// That of the last race.
     interleaving: Interleaving,
     /// When the set-up ended, by the clock of the simulator.
@@ -138,6 +144,9 @@ impl Orchestration {
             setup: setup::Progress::new(&stack),
             checks: checks::Progress::default(),
             built_in: built_in::Progress::default(),
+            outside: outside::Progress::default(),
+            storms: storms::Storms::default(),
+            date: scenario.date().0.to_owned(),
             interleaving: Interleaving::default(),
             drill_began: Instant::ZERO,
             faults: Vec::new(),
@@ -245,9 +254,14 @@ impl Orchestration {
             | NodeReport::Started
             | NodeReport::Worked(_)
             | NodeReport::Requested
-            | NodeReport::Traffic(_)
             | NodeReport::VolumeChanged
             | NodeReport::Served => {}
+            NodeReport::Traffic(traffic) if self.phase == Phase::Drill => {
+                self.watch_for_storms(host, &traffic, sim.now())
+            }
+            NodeReport::Traffic(_) => {}
+            NodeReport::Calls => self.hear_calls(host, sim),
+            NodeReport::Outside(trouble) => self.hear_trouble(host, trouble),
             NodeReport::Terminated(terminated) => {
                 if terminated.termination.is_restarted && terminated.termination.status != Status::Expected {
                     self.restart_backoff.note_failure(host, sim);
@@ -402,6 +416,7 @@ impl Orchestrator<Host> for Orchestration {
         } else if phase == Phase::Checks {
             self.return_volumes(sim);
             self.publish_faults(sim);
+            self.miss_unjudged_deliveries();
         }
         if let Some(how) =
             self.unknown_dequeue.as_ref().filter(|_| phase == Phase::Checks && !self.has_dequeued)
@@ -544,6 +559,7 @@ impl Orchestrator<Host> for Orchestration {
     ) -> Vec<Observation> {
         self.hear_lines(events, &reports, sim);
         self.note_errors(events);
+        self.blame_date(events);
 
         // If a crash also ends the program or fails a check, that names the failure.
         reports.sort_by_key(|(.., report)| {

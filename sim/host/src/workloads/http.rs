@@ -32,7 +32,7 @@ pub(crate) struct Response {
 }
 
 impl Headers {
-    fn of(parsed: &[httparse::Header<'_>]) -> Self {
+    pub(super) fn of(parsed: &[httparse::Header<'_>]) -> Self {
         let field = |header: &httparse::Header<'_>| {
             (header.name.to_owned(), String::from_utf8_lossy(header.value).trim().to_owned())
         };
@@ -117,6 +117,32 @@ impl Response {
             let body = if headers.get("content-encoding") == Some("gzip") { gunzip(body) } else { body };
             return Some((Self { status, headers, body }, start + length));
         }
+    }
+
+    /// An error in the shape that most APIs give it.
+    pub(crate) fn error(status: u16, message: &str) -> Self {
+        let body =
+            serde_json::json!({ "error": { "type": "api_error", "message": message }, "message": message });
+        let headers = Headers(vec![("Content-Type".to_owned(), "application/json".to_owned())]);
+        Self { status, headers, body: body.to_string().into_bytes() }
+    }
+
+    /// `is_last` announces that the server closes the connection.
+    pub(crate) fn to_bytes(&self, is_to_head: bool, is_last: bool) -> Vec<u8> {
+        let mut head =
+            format!("HTTP/1.1 {} {}\r\n", self.status, if self.status < 400 { "OK" } else { "Error" });
+        for (name, value) in &self.headers.0 {
+            head.extend([name, ": ", value, "\r\n"]);
+        }
+
+        let may_have_body = ![204, 304].contains(&self.status);
+        if may_have_body {
+            head += &format!("Content-Length: {}\r\n", self.body.len());
+        }
+        head += if is_last { "Connection: close\r\n\r\n" } else { "\r\n" };
+
+        let body: &[u8] = if may_have_body && !is_to_head { &self.body } else { &[] };
+        [head.as_bytes(), body].concat()
     }
 
     pub(crate) fn text(&self) -> Cow<'_, str> {

@@ -8,13 +8,14 @@ use std::rc::Rc;
 use std::task::{Context, Poll, Waker};
 
 use firedrill::orchestrator::{ClientCall, Ending, Forked, InjectedFault};
-use firedrill::record::{FailedRequest, Learned};
+use firedrill::record::{FailedRequest, Learned, LearnedEffect};
 use firedrill::scenario::stack::BuiltInCheck;
 use firedrill::scenario::{Race, VerbId};
 use firedrill_world::{Duration, Instant};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+use super::effects::{Journal, Write};
 use super::http::{Request, Response};
 use crate::interleaving::Interleaving;
 
@@ -156,6 +157,10 @@ pub(crate) enum Notice {
     Judged(Judgement),
     Raced(RaceVerdict),
     RaceWarning(String),
+    LearnedEffects(Vec<LearnedEffect>),
+    /// An effect has gone wrong on a service without a `delivery`.
+    ReportedEffect(Failure),
+    OutsideWarning(String),
 }
 
 /// A race that a step asks for.
@@ -230,6 +235,9 @@ pub(crate) struct Mailbox {
     pub(crate) race: Option<RaceOrder>,
     /// How many users a step has added to the first one.
     pub(crate) further_users: usize,
+    /// Whether a step has ever done that.
+    pub(crate) has_overlapped: bool,
+    pub(crate) journal: Journal,
     /// Whether the client is in an experiment, whose requests are no part of the drill's load.
     pub(super) is_experimenting: bool,
 }
@@ -315,8 +323,25 @@ impl Io {
 
     /// The time of the drill, which is 0 during the set-up.
     pub(super) fn drill_time(&self) -> Instant {
-        let mailbox = self.mailbox();
-        Instant::ZERO.after(mailbox.drill_began.map_or(Duration::ZERO, |began| mailbox.now.since(began)))
+        self.drill_time_of(self.now())
+    }
+
+    /// The same for an earlier reading of the clock.
+    pub(super) fn drill_time_of(&self, at: Instant) -> Instant {
+        Instant::ZERO.after(self.mailbox().drill_began.map_or(Duration::ZERO, |began| at.since(began)))
+    }
+
+    /// An attempt at a write has just ended, and may have reached the service.
+    pub(super) fn note_write(&self, unit: u64, step: usize, sent_at: Instant, has_timed_out: bool) {
+        let write = Write {
+            unit,
+            step,
+            sent_at,
+            ended_at: self.now(),
+            is_of_drill: self.is_working(),
+            has_timed_out,
+        };
+        self.mailbox().journal.writes.push(write);
     }
 
     pub(crate) fn is_drill_over(&self) -> bool {

@@ -4,16 +4,19 @@
 //! that was accepted.
 
 mod audit;
+mod effects;
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use firedrill::file::Problems;
 use firedrill::say::{shortened, time};
-use firedrill::scenario::stack::{BuiltIn, JobsKeys, Unparsed};
+use firedrill::scenario::stack::{BuiltIn, BuiltInCheck, JobsKeys, Unparsed};
 use firedrill_world::{Duration, Instant};
 
 use self::audit::Audit;
+use super::effects::{Effects, Verdicts};
 use super::http::Response;
 use super::io::{Framing, Io, Judgement, NO_ANSWER, NoAnswer, Notice, Outgoing, Task, join_all};
 use crate::placeholders::{self, Syntax};
@@ -47,6 +50,8 @@ pub(crate) struct Jobs {
     headers: BTreeMap<String, String>,
     client: BuiltIn,
     keys: JobsKeys,
+    /// Before any learning.
+    effects: Effects,
 }
 
 /// An entry of the ledger. Its times are those of the drill.
@@ -103,6 +108,7 @@ impl Jobs {
         client: &BuiltIn,
         keys: &JobsKeys,
         headers: &BTreeMap<String, String>,
+        effects: Effects,
         problems: &mut Problems,
     ) -> Option<Self> {
         if !keys.submit.0.contains("{id}") {
@@ -126,29 +132,42 @@ impl Jobs {
             headers: headers.clone(),
             client: client.clone(),
             keys: keys.clone(),
+            effects,
         })
     }
 
     pub(super) async fn run(&self, io: &Io) -> Result<(), String> {
         let mut ledger = Vec::new();
-        self.try_first_job(io, &mut ledger).await?;
+        let reading = self.try_first_job(io, &mut ledger).await?;
+        let effects = self.learn_effects(io, &mut ledger, reading).await?;
 
         io.await_drill().await;
         self.submit_until_over(io, &mut ledger).await;
 
         let mut order = io.next_check().await;
-        let failures = Audit::new(self, io, ledger, order).run().await;
+        let failures = Audit::new(self, io, ledger.clone(), order).run().await;
+        let mut of_effects = Verdicts::default();
         loop {
-            let failure = failures.get(&order.check).cloned();
-            io.notify(Notice::Judged(
-                failure.map_or(Judgement::Holds, |failure| Judgement::Fails(vec![failure])),
-            ));
+            let judgement = if order.check == BuiltInCheck::CountEffects {
+                of_effects = self.audit_effects(io, &effects, &ledger, order).await;
+                Judgement::Undecided
+            } else if BuiltInCheck::OF_EFFECTS.contains(&order.check) {
+                of_effects.of(order.check)
+            } else {
+                failures
+                    .get(&order.check)
+                    .map_or(Judgement::Holds, |failure| Judgement::Fails(vec![failure.clone()]))
+            };
+
+            io.notify(Notice::Judged(judgement));
             order = io.next_check().await;
         }
     }
 
     /// Shows that `count` tells a job that was done from one that was not. Otherwise no later answer would mean anything.
-    async fn try_first_job(&self, io: &Io, ledger: &mut Vec<Job>) -> Result<(), String> {
+    ///
+    /// Returns the time before that job, in which the client has only counted.
+    async fn try_first_job(&self, io: &Io, ledger: &mut Vec<Job>) -> Result<RangeInclusive<Instant>, String> {
         const ADVICE: &str =
             "`count` has to give 0 before a job is done, and 1 afterwards; `value` says where that number is";
 
@@ -156,7 +175,9 @@ impl Jobs {
             Ok(counts) => Ok(counts[&FIRST_ID]),
             Err(why) => Err(format!("cannot count jobs without faults: `count` {}", why.how)),
         };
+        let began_at = io.now();
         let before = times_done().await?;
+        let reading = began_at..=io.now();
         if before != 0 {
             return Err(format!(
                 "finds job {FIRST_ID} done {before} times before it was submitted; {ADVICE}"
@@ -170,8 +191,8 @@ impl Jobs {
         while io.back_off(since, FIRST_JOB_WITHIN).await {
             match times_done().await? {
                 0 => {}
-                1 => return Ok(()),
-                _ if self.keys.may_repeat => return Ok(()),
+                1 => return Ok(reading),
+                _ if self.keys.may_repeat => return Ok(reading),
                 times => {
                     return Err(format!("finds its first job done {times} times without faults; {ADVICE}"));
                 }
@@ -232,12 +253,14 @@ impl Jobs {
 
     async fn submit_job(&self, io: &Io, id: u64) -> (Job, Result<u64, Refusal>) {
         let sent_at = io.drill_time();
+        let began_at = io.now();
 
         let result = match self.perform(io, &self.submit, id).await {
             Ok(Said::Text(_)) => Ok(id),
             Ok(Said::Nothing) => Err(Refusal::new("status 404", "gets 404 or nil".to_owned())),
             Err(why) => Err(why),
         };
+        io.note_write(id, effects::STEP, began_at, io.now().since(began_at) >= self.client.patience);
         io.print(match &result {
             Ok(_) => format!("job {id} is accepted"),
             Err(why) => format!("job {id} has an unknown outcome: `submit` {}", why.how),

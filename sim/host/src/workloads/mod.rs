@@ -6,10 +6,12 @@
 //! Invariant: a request is addressed by the name of a service, so it can reach only a simulated host.
 
 pub(crate) mod answer;
+pub(crate) mod effects;
 pub(crate) mod exchange;
 pub(crate) mod http;
 pub(crate) mod io;
 mod jobs;
+pub(crate) mod outside;
 #[cfg(test)]
 mod tests;
 mod visit;
@@ -19,6 +21,7 @@ use std::collections::BTreeMap;
 use firedrill::file::Problems;
 use firedrill::scenario::stack::{BuiltIn, Load, Stack};
 
+use self::effects::Effects;
 use self::io::Io;
 use self::jobs::Jobs;
 use self::visit::RecordedVisit;
@@ -41,7 +44,13 @@ impl Workload {
             Load::Visit(keys) => {
                 Some(Self::Visit(Box::new(RecordedVisit::read(client, keys, stack, problems)?)))
             }
-            Load::Jobs(keys) => Some(Self::Jobs(Box::new(Jobs::read(client, keys, headers, problems)?))),
+            Load::Jobs(keys) => Some(Self::Jobs(Box::new(Jobs::read(
+                client,
+                keys,
+                headers,
+                Effects::read(stack, problems),
+                problems,
+            )?))),
         }
     }
 

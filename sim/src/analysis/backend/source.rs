@@ -75,7 +75,7 @@ pub fn names_program(file: &Table) -> bool {
     }
     let of_hosts = file.get("config_for").into_iter().flat_map(entries);
     let mut keys = file.get("config").into_iter().chain(of_hosts).flat_map(entries);
-    ["service", "services", "stack", "compose"].iter().any(|key| file.get(key).is_some())
+    ["service", "services", "outside", "stack", "compose"].iter().any(|key| file.get(key).is_some())
         || keys.any(|entry| {
             matches!(entry.node.value, Value::Text(_))
                 && nearest(&entry.key, ["program", "image", "write", "read", "ready"]).is_some()

@@ -1,5 +1,5 @@
-//! What has failed no campaign, and may still be a bug: an exit that a `restart` policy accepted, or a failure after a fault for which
-//! the file has not asked. Each gets an example.
+//! What has failed no campaign, and may still be a bug: an exit that a `restart` policy accepted, a failure after a fault for which
+//! the file has not asked, or a wrong effect on a service without a `delivery`. Each gets an example.
 
 use std::collections::BTreeMap;
 
@@ -8,6 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::tested::Tested;
 use super::unchecked::KeptDrill;
 use crate::model::ordering::Gather;
+use crate::model::record::HOW_TO_JUDGE;
 use crate::model::text::say::count;
 
 /// The drills that had one such exit or failure.
@@ -28,10 +29,11 @@ impl ToleratedExample {
     }
 }
 
-/// Each exit and each failure in words, with its example.
+/// Each exit, failure and effect in words, with its example.
 pub(super) fn described<'a>(
     exits: &'a Tolerated,
     failures: &'a Tolerated,
+    effects: &'a Tolerated,
 ) -> impl Iterator<Item = (String, &'a ToleratedExample)> {
     let exits = exits
         .0
@@ -42,7 +44,11 @@ pub(super) fn described<'a>(
         let advice = "to fail on that, add `failover = true` to the service; `failover = false` leaves these drills out";
         (format!("{}, {failure}; {advice}", example.describe("optional failure")), example)
     });
-    exits.chain(failures)
+
+    let effects = effects.0.iter().map(|(effect, example)| {
+        (format!("{}: {effect}; {HOW_TO_JUDGE}", example.describe("reported effect")), example)
+    });
+    exits.chain(failures).chain(effects)
 }
 
 /// All of them, by their identities.

@@ -129,6 +129,8 @@ pub struct Report {
     pub(crate) supervised_exits: Tolerated,
     #[serde(default, skip_serializing_if = "Tolerated::is_empty")]
     pub(crate) optional_failures: Tolerated,
+    #[serde(default, skip_serializing_if = "Tolerated::is_empty")]
+    pub(crate) reported_effects: Tolerated,
     #[serde(default, skip_serializing_if = "Survival::is_empty")]
     pub(crate) survival: Survival,
     #[doc(hidden)]
@@ -211,7 +213,7 @@ pub enum MergeError {
 impl Report {
     /// What has failed no drill and may still be a bug, in words and with an example.
     pub(crate) fn tolerated(&self) -> impl Iterator<Item = (String, &ToleratedExample)> {
-        exits::described(&self.supervised_exits, &self.optional_failures)
+        exits::described(&self.supervised_exits, &self.optional_failures, &self.reported_effects)
     }
 
     /// The report of a campaign that has not begun.
@@ -251,6 +253,7 @@ impl Report {
             interrupted: Vec::new(),
             supervised_exits: Tolerated::default(),
             optional_failures: Tolerated::default(),
+            reported_effects: Tolerated::default(),
             survival: Survival::default(),
             promises: Promises::default(),
             unfired: BTreeMap::new(),
@@ -273,13 +276,15 @@ impl Report {
         }
         self.supervised_exits.add(tested, &tested.supervised_exits);
         self.optional_failures.add(tested, &tested.optional_failure);
+        self.reported_effects.add(tested, tested.basis.outside.reported.iter().map(|effect| &effect.summary));
         self.survival.add(tested);
         self.promises.add(&tested.promises);
 
         let gaps = self.unchecked.0.values().map(|gap| gap.first_seed);
-        let tolerated = self.supervised_exits.0.values().chain(self.optional_failures.0.values());
-        let mut examples = gaps.chain(tolerated.map(|example| example.seed));
-        if !tested.unfired.is_empty() && examples.any(|example| example == seed) {
+        let tolerated = [&self.supervised_exits, &self.optional_failures, &self.reported_effects];
+        let tolerated = tolerated.into_iter().flat_map(|tolerated| tolerated.0.values());
+        let is_example = gaps.chain(tolerated.map(|example| example.seed)).any(|example| example == seed);
+        if !tested.unfired.is_empty() && is_example {
             self.unfired.insert(seed, tested.unfired.clone());
         }
 
@@ -395,6 +400,7 @@ impl Report {
         self.storage.merge(&other.storage);
         self.supervised_exits.merge(other.supervised_exits);
         self.optional_failures.merge(other.optional_failures);
+        self.reported_effects.merge(other.reported_effects);
         self.survival.merge(other.survival);
         self.promises.merge(other.promises);
         self.changed_files = ChangedFiles::union(self.changed_files.take(), other.changed_files);

@@ -219,6 +219,9 @@ pub(crate) struct Counts {
     pub(crate) failed: u64,
     /// Those that failed in a way that `known` names.
     pub(crate) known: u64,
+    /// Those with a wrong effect on a service without a `delivery`.
+    #[serde(default)]
+    pub(crate) reported: u64,
     /// Those whose fault had no effect or met no work, or that missed a check.
     pub(crate) inconclusive: u64,
     /// How many of the inconclusive drills had their fault, but nothing that would have noticed a failure.
@@ -242,6 +245,7 @@ pub(crate) enum Standing {
     Survived,
     Failed,
     Known,
+    Reported,
     PartlyTried,
     NotJudged,
     NotTried,
@@ -252,6 +256,7 @@ impl Counts {
         match self {
             Self { failed: 1.., .. } => Standing::Failed,
             Self { known: 1.., .. } => Standing::Known,
+            Self { reported: 1.., .. } => Standing::Reported,
             Self { survived: 1.., .. } => Standing::Survived,
             Self { partly_tried: 1.., .. } => Standing::PartlyTried,
             Self { not_judged: 1.., .. } => Standing::NotJudged,
@@ -263,6 +268,10 @@ impl Counts {
     fn add(&mut self, tested: &Tested, doubt: Option<Doubt>) {
         if tested.basis.known.is_some() {
             self.known += 1;
+            return;
+        }
+        if !tested.basis.outside.reported.is_empty() && doubt != Some(Doubt::OtherFailure) {
+            self.reported += 1;
             return;
         }
 
@@ -286,6 +295,7 @@ impl Counts {
         self.with_exit += other.with_exit;
         self.failed += other.failed;
         self.known += other.known;
+        self.reported += other.reported;
         self.inconclusive += other.inconclusive;
         self.not_judged += other.not_judged;
         self.partly_tried += other.partly_tried;
@@ -414,7 +424,11 @@ impl Survival {
             Standing::NotJudged => true,
             // The faults had no effect or met no work, which a waiver may allow.
             Standing::NotTried => all.inconclusive > 0 && !has_waivers,
-            Standing::Survived | Standing::Failed | Standing::Known | Standing::PartlyTried => false,
+            Standing::Survived
+            | Standing::Failed
+            | Standing::Known
+            | Standing::Reported
+            | Standing::PartlyTried => false,
         };
         (is_lacking && self.must_judge != MustJudge::Nothing).then(|| {
             "no cell was judged; follow the notes below the table, or write `must_judge = \"nothing\"` in [fuzz]".to_owned()
@@ -498,7 +512,7 @@ impl Survival {
         let cell = &mut self.cells[attempt.cell];
         let doubt = Doubt::of(tested).or(cell.lack());
         cell.counts.add(tested, doubt);
-        if tested.basis.known.is_none() {
+        if tested.basis.known.is_none() && tested.basis.outside.reported.is_empty() {
             cell.doubts.extend(doubt);
             cell.tried_points.extend(attempt.points.iter().filter(|_| doubt.is_none()));
         }

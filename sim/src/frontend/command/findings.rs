@@ -364,7 +364,7 @@ impl<'a> Findings<'a> {
         }
     }
 
-    /// Keeps one drill for each distinct exit that a `restart` policy accepted, and for each optional failure.
+    /// Keeps one drill for each distinct exit that a `restart` policy accepted, each optional failure and each reported effect.
     pub(super) fn keep_tolerated(&mut self, report: &mut Report) {
         let mut exits = std::mem::take(&mut report.supervised_exits);
         for (exit, example) in &mut exits.0 {
@@ -379,6 +379,17 @@ impl<'a> Findings<'a> {
             example.kept = Some(self.keep_example(report, "optional", example.seed, &comment));
         }
         report.optional_failures = failures;
+
+        let mut effects = std::mem::take(&mut report.reported_effects);
+        for (effect, example) in &mut effects.0 {
+            example.kept = Some(self.keep_example(
+                report,
+                "reported",
+                example.seed,
+                &format!("Reported effect: {effect}"),
+            ));
+        }
+        report.reported_effects = effects;
     }
 
     /// Keeps one drill for each distinct failure of a cell. Two bugs often fail the same check, and only the commoner one is shrunk.

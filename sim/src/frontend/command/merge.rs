@@ -93,7 +93,9 @@ fn write_findings(report: &mut Report, path: &Path) -> io::Result<()> {
         .cells
         .iter_mut()
         .flat_map(|cell| cell.examples_mut().map(|example| &mut example.kept));
-    let tolerated = report.supervised_exits.0.values_mut().chain(report.optional_failures.0.values_mut());
+    let tolerated =
+        [&mut report.supervised_exits, &mut report.optional_failures, &mut report.reported_effects];
+    let tolerated = tolerated.into_iter().flat_map(|tolerated| tolerated.0.values_mut());
     for kept in gaps.chain(cells).chain(tolerated.map(|example| &mut example.kept)).flatten() {
         kept.name = folder.add(&kept.name.replace(['/', '\\', ':'], "-"), &kept.scenario);
     }

@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::concession::{Concession, GAVE_UP};
 use super::learned::Learned;
+use super::outside::OutsideFacts;
 use super::property::Properties;
 use crate::model::scenario::MEETS_WORK;
 use crate::model::text::Secrets;
@@ -52,6 +53,9 @@ pub struct Basis {
     /// How the recorded visit is played and judged.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) learned: Option<Box<Learned>>,
+    /// What was found out about the calls to outside services.
+    #[serde(default, skip_serializing_if = "OutsideFacts::is_empty")]
+    pub(crate) outside: Box<OutsideFacts>,
 }
 
 /// A check that did not run.
@@ -187,6 +191,7 @@ impl Basis {
         secrets.mask_all(&mut self.refused_calls);
         self.properties.mask(secrets, checks);
         self.learned.iter_mut().for_each(|learned| learned.mask(secrets));
+        self.outside.mask(secrets);
         for mut skipped in std::mem::take(&mut self.skipped) {
             secrets.mask_all([&mut skipped.why]);
             self.add(skipped);
@@ -246,6 +251,7 @@ impl Basis {
         let with = self.with_setting.clone().map(|with| ("with", with));
         let learned = self.learned.iter().flat_map(|learned| learned.facts());
         learned
+            .chain(self.outside.facts())
             .chain(checked)
             .chain(self.properties.facts(1))
             .chain(gave_up)
@@ -323,6 +329,7 @@ impl Tally {
         basis.checked.iter().for_each(|check| count(&mut self.checked, check, 1));
         basis.gave_up.iter().for_each(|concession| count(&mut self.gave_up, &concession.general_text(), 1));
         self.blind_spots.extend(basis.learned.iter().flat_map(|learned| learned.blind_spots()));
+        self.blind_spots.extend(basis.outside.blind_spots());
         let is_excused = basis.skipped.iter().all(|skipped| skipped.warning || !skipped.required);
         self.excused += u64::from(basis.missed().is_some() && basis.known.is_none() && is_excused);
         for skipped in &basis.skipped {

@@ -33,6 +33,8 @@ pub enum ExchangeRole {
     Read,
     /// An earlier attempt at that write, whose outcome is unknown.
     Attempt,
+    /// A call to an outside service that the write has caused.
+    Call,
 }
 
 impl ExchangeRole {
@@ -41,6 +43,7 @@ impl ExchangeRole {
             Self::Write => "write",
             Self::Read => "read",
             Self::Attempt => "attempt",
+            Self::Call => "call",
         }
     }
 }

@@ -15,6 +15,7 @@ pub mod identity;
 mod judgement;
 mod learned;
 pub(crate) mod legend;
+mod outside;
 mod property;
 mod released;
 mod run;
@@ -33,6 +34,9 @@ pub use self::failed_request::{ExchangeRole, FailedRequest, ShownExchange};
 #[doc(hidden)]
 pub use self::learned::{Learned, LearnedRequest, TakenId, WriteFault};
 pub use self::legend::Drawing;
+pub(crate) use self::outside::HOW_TO_JUDGE;
+#[doc(hidden)]
+pub use self::outside::{LearnedEffect, MissingLines, ReportedEffect, Tie};
 pub use self::released::{entries, results};
 pub use self::run::{Beliefs, Change, Firing, NominalCost, Record};
 pub(crate) use self::run::{ProcessExit, mask_events};

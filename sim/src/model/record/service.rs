@@ -23,6 +23,9 @@ pub(crate) struct ServiceWork {
     pub(crate) resumed_after_us: Option<u64>,
     /// The other services and the clients that have asked it before the first fault and the time limit.
     pub(crate) callers: Vec<CallerSpan>,
+    /// The ports on which it has received HTTP requests from those.
+    #[serde(default)]
+    pub(crate) http_ports: Vec<u16>,
     /// The other hosts whose programs mount a shared volume that it has changed.
     pub(crate) volume_sharers: Vec<HostIx>,
     /// That of its first replica.

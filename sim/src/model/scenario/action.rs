@@ -124,10 +124,14 @@ impl Action {
     }
 
     /// The keys that shrinking may remove or lower. Without `may_fail` or `procedure`, or with another `timeout`, a command would demand
-    /// more of the system, and its finding could stay red after the fix.
+    /// more of the system, and its finding could stay red after the fix. An error reply would mean something else, or strike more requests.
     pub(crate) fn shrinkable_keys(&self) -> impl Iterator<Item = &'static Key> {
         self.verb.keys.iter().filter(|key| {
-            !(self.does(VerbId::Run) && matches!(key.name, "may_fail" | "timeout" | "procedure"))
+            let is_of_command =
+                self.does(VerbId::Run) && matches!(key.name, "may_fail" | "timeout" | "procedure");
+            let is_of_error =
+                self.does(VerbId::ErrorReply) && matches!(key.name, "status" | "times" | "kind");
+            !is_of_command && !is_of_error
         })
     }
 

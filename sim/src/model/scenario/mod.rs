@@ -12,6 +12,7 @@ mod breakpoint;
 mod claim;
 mod clients;
 pub(crate) mod compose;
+mod date;
 mod demands;
 pub(crate) mod describe;
 mod dialect;

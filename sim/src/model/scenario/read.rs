@@ -156,6 +156,7 @@ pub(super) fn scenario(files: &Files, words: &Dialect, problems: &mut Problems) 
     if words.capabilities.programs {
         let of_steps = steps.iter().filter_map(|step| step.action.args.config("config"));
         stack::refuse_misplaced_setup(config_for.values().chain(of_steps), problems);
+        super::date::check(&config, problems);
         super::breakpoint::check_first_starts(&steps, scope.stack.has_setup, problems);
     }
     if let Some(sections) = &sections {

@@ -82,6 +82,8 @@ pub(crate) enum Consent {
     ReplayedMessages,
     /// It is for scripts and controls of programs.
     Scripted,
+    /// A survey has shown that a dependency answers HTTP.
+    AnswersHttp,
     /// The stack has a built-in client, whose requests it needs.
     BuiltInClient,
 }
@@ -209,6 +211,7 @@ table! {
     DelayConnection "delay_connection" => Properties { only_slows: true, ..STREAMS },
     ShortReads "short_reads" => Properties { only_slows: true, ..STREAMS },
     ShortWrites "short_writes" => Properties { only_slows: true, ..STREAMS },
+    ErrorReply "error_reply" => Properties { victim: Victim::Work, consent: Consent::AnswersHttp, ..LINKS },
     DnsFailure "dns_failure" => Properties { victim: Victim::Host, ending: Ending::LiftedOrGivesUp, ..LINKS },
     Kill "kill" => Properties { ending: Ending::Restart, ..POWER },
     Restart "restart" => Properties { consent: Consent::Never, counts_as: Some(VerbId::Kill), ..POWER },
@@ -270,6 +273,11 @@ impl VerbId {
     /// Whether it acts through the built-in clients, and so names no host.
     pub(crate) const fn needs_built_in_client(self) -> bool {
         matches!(self.properties().consent, Consent::BuiltInClient)
+    }
+
+    /// Whether it acts on decoded HTTP requests.
+    pub(crate) const fn needs_http(self) -> bool {
+        matches!(self.properties().consent, Consent::AnswersHttp)
     }
 
     /// Whether it harms a process or its machine. Clients and spared hosts get only the other faults.

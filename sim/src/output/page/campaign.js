@@ -45,7 +45,7 @@ function failureCard({ failed, headline, needs }, index) {
 function survivalTable() {
   if (!survival) return null;
 
-  const marks = { survived: "✓ ", failed: "✗ ", known: "", partly_tried: "", not_judged: "", not_tried: "" };
+  const marks = { survived: "✓ ", failed: "✗ ", known: "", reported: "", partly_tried: "", not_judged: "", not_tried: "" };
   const cell = (entry, colspan = null) => {
     if (!entry) return make("td", { title: "does not apply to this service" }, "–");
     const text = marks[entry.standing] + entry.text;

@@ -162,8 +162,10 @@ impl<'s, S: System> Simulated<'s, S> {
         stop: &'s Stop,
     ) -> Self {
         let mut hosts = HostSpec::cluster(u16::try_from(scenario.hosts.len()).unwrap_or(u16::MAX));
+        // The configuration of a state machine is its own, and may have that key too.
+        let start = if S::linux().is_some() { scenario.date().1 } else { WallTime::AT_START };
         for (spec, host) in hosts.iter_mut().zip(&scenario.hosts) {
-            spec.wall = WallTime::AT_START.offset_micros(host.wall_offset_us);
+            spec.wall = start.offset_micros(host.wall_offset_us);
             spec.from_start = host.from_start;
             spec.disk = DISK;
         }

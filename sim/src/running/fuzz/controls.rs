@@ -128,7 +128,11 @@ impl<'a> Rota<'a> {
     }
 
     pub(super) fn holds_data(self, group: &Group<'_>, groups: &[Group<'_>]) -> bool {
-        if !group.is_service() || self.is_disposable(group) {
+        // What an outside service has received is judged by its calls, and nobody reads it back.
+        let is_sink = group
+            .service
+            .is_some_and(|service| service.outside.is_some() || service.effects.delivery.is_some());
+        if !group.is_service() || self.is_disposable(group) || is_sink {
             return false;
         }
         let Some(survey) = self.survey else { return true };

@@ -33,7 +33,7 @@ const NOT_DRAWN: [&str; 4] = ["any", "down", "next", "there"];
 pub(crate) fn is_drawn(verb: &Verb, words: &Dialect) -> bool {
     let survives = |severe| words.survives.contains(&severe);
     match verb.id().properties().consent {
-        Consent::Never | Consent::BuiltInClient => false,
+        Consent::Never | Consent::BuiltInClient | Consent::AnswersHttp => false,
         Consent::Scripted | Consent::FailsOver | Consent::Survives if words.capabilities.programs => false,
         Consent::CorruptMessages => survives(Severe::CorruptMessages),
         Consent::ReplayedMessages => survives(Severe::ReplayedMessages),

@@ -29,13 +29,23 @@ const KNOWN_PERCENT_MIN: u64 = 80;
 pub(super) struct WorkPoint<'a> {
     pub(super) routine: &'a Routine,
     pub(super) gap: Option<&'a Gap>,
-    /// Whether it is the earlier part of that gap. A worker first waits for a job and then does it, so the end is a point of its own.
-    pub(super) is_early: bool,
+    pub(super) part: Part,
+}
+
+/// What tells two points of one call or gap apart.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Part {
+    /// The call itself, or the end of the gap.
+    Main,
+    /// The earlier part of the gap. A worker first waits for a job and then does it, so the end is a point of its own.
+    EarlyInGap,
+    /// The moment at which a request has taken effect.
+    AfterEffect,
 }
 
 impl<'a> WorkPoint<'a> {
     pub(super) const fn at(routine: &'a Routine) -> Self {
-        Self { routine, gap: None, is_early: false }
+        Self { routine, gap: None, part: Part::Main }
     }
 
     /// About how long a step may have to wait for it.
@@ -53,10 +63,11 @@ impl<'a> WorkPoint<'a> {
         let call = self.routine.breakpoint(1, None, &on).say(|host| like.name_of(host));
 
         match self.gap {
-            Some(gap) if self.is_early => {
+            Some(gap) if self.part == Part::EarlyInGap => {
                 format!("early in the gap of {} after {call}", say::time(gap.length))
             }
             Some(gap) => format!("gap of {} after {call}", say::time(gap.length)),
+            None if self.part == Part::AfterEffect => format!("{call}, after its effect"),
             None => call,
         }
     }
@@ -77,11 +88,13 @@ impl<'a> Work<'a, '_> {
         match concern {
             Concern::Requests => self.requests_received(),
             Concern::Replies => self.replies(),
+            Concern::Effects => self.effects(),
             Concern::Steps if self.is_dependency => self.outline(3),
             Concern::Steps => self.steps(),
             Concern::Gaps if self.is_dependency => self.outline(2),
             Concern::Gaps => {
-                let early = self.gaps().into_iter().map(|point| WorkPoint { is_early: true, ..point });
+                let early =
+                    self.gaps().into_iter().map(|point| WorkPoint { part: Part::EarlyInGap, ..point });
                 self.gaps().into_iter().chain(self.in_request()).chain(early).collect()
             }
             Concern::Barriers => self.calls(|operation| operation == Operation::Barrier),
@@ -172,6 +185,21 @@ impl<'a> Work<'a, '_> {
         }
     }
 
+    fn effects(self) -> Vec<WorkPoint<'a>> {
+        let service = self.stack.and_then(|stack| stack.service_of(self.hosts[0]));
+        let work = service.and_then(|service| self.survey.work_of(&service.name));
+        let is_http = |routine: &Routine| {
+            routine.object.parse().is_ok_and(|port| work.is_some_and(|work| work.http_ports.contains(&port)))
+        };
+
+        let before = self.kinds(|routine| {
+            self.is_received(routine) && !self.is_among_replicas(routine) && is_http(routine)
+        });
+        let after: Vec<_> =
+            before.iter().map(|point| WorkPoint { part: Part::AfterEffect, ..*point }).collect();
+        [before, after].concat()
+    }
+
     fn replies(self) -> Vec<WorkPoint<'a>> {
         let mut points =
             self.kinds(|routine| routine.operation == Operation::Reply && self.hosts.contains(&routine.host));
@@ -206,7 +234,7 @@ impl<'a> Work<'a, '_> {
             let is_new =
                 |gap: &&Gap| points.iter().filter_map(|point| point.gap).all(|known| !known.resembles(gap));
             let new: Vec<&Gap> = routine.gaps.iter().filter(is_new).collect();
-            points.extend(new.into_iter().map(|gap| WorkPoint { routine, gap: Some(gap), is_early: false }));
+            points.extend(new.into_iter().map(|gap| WorkPoint { routine, gap: Some(gap), part: Part::Main }));
         }
         points.order_by_key(|point| std::cmp::Reverse(point.gap.map(|gap| gap.length)));
         points

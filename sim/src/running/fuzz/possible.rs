@@ -15,6 +15,7 @@ pub(crate) fn possible_faults(words: &Dialect, like: Option<&DrillSpec>) -> Vec<
 
         verb.id() == VerbId::Restart
             || verb.id().needs_built_in_client() && has_built_in_client
+            || verb.id().needs_http() && like.is_some_and(DrillSpec::is_stack)
             || like.is_some_and(|like| survives(like, verb.name) || like.is_stack() && verb.id().is_opt_in())
     };
 

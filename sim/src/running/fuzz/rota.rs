@@ -253,6 +253,10 @@ impl<'a> Rota<'a> {
         };
         let obstacle = match group.service {
             _ if obstacle_in_test.is_some() => obstacle_in_test,
+            // Nobody expects a provider to behave like a managed database.
+            Some(service) if verb.id().is_opt_in() && service.outside.is_some() && !service.fails_over => {
+                return None;
+            }
             Some(service) if verb.id() == VerbId::ReadOnly && !service.has_read_only_mode() => {
                 Some("add `read_only_mode` to the service")
             }
@@ -536,6 +540,7 @@ impl<'a> Rota<'a> {
                 self.survey.is_some_and(|survey| survey.has_spare_nodes)
             }
             Condition::HasOpaqueLinks => !backend.sees_exchanges() && self.like.hosts.len() > 1,
+            Condition::AnswersHttp => hosts.iter().any(|host| self.answers_http(*host)),
             Condition::Tested => !is_dependency,
             Condition::Dependency => is_dependency,
             Condition::HasPeers => {

@@ -114,8 +114,19 @@ impl<'a> Rota<'a> {
             && self.like.stack.as_ref().is_none_or(|stack| stack.admits(verb, host))
     }
 
-    /// Whether a host has what a fault acts on. Only a turmoil test can lack that, by using the types of turmoil or tokio themselves.
+    /// Whether a host belongs to a dependency that has received HTTP requests in the survey.
+    pub(super) fn answers_http(self, host: HostIx) -> bool {
+        let service = self.like.stack.as_ref().and_then(|stack| stack.service_of(host));
+        let Some((service, survey)) = service.zip(self.survey) else { return false };
+
+        service.is_dependency && survey.work_of(&service.name).is_some_and(|work| !work.http_ports.is_empty())
+    }
+
+    /// Whether a host has what a fault acts on. A turmoil test lacks that if it uses the types of turmoil or tokio themselves.
     pub(super) fn has_facility_for(self, verb: VerbId, host: HostIx) -> bool {
+        if verb.needs_http() {
+            return self.answers_http(host);
+        }
         let survey = self.survey.filter(|survey| survey.test.is_some());
         let needed = survey.zip(verb.properties().needs);
         needed.is_none_or(|(survey, facility)| survey.facilities.contains(&(host, facility)))
@@ -133,7 +144,9 @@ impl<'a> Rota<'a> {
         if let Backend::Programs = self.backend() {
             let roles = self.like.stack.iter().flat_map(|stack| &stack.roles);
             let admitted = roles.filter(|role| {
-                role.hosts.iter().all(|host| self.tuning.admits(verb, *host)) && role.admits(verb, &victims)
+                let is_allowed =
+                    |host: &HostIx| self.tuning.admits(verb, *host) && self.has_facility_for(verb, *host);
+                role.hosts.iter().all(is_allowed) && role.admits(verb, &victims)
             });
             return admitted.map(|role| Role { name: &role.name, hosts: role.hosts.clone() }).collect();
         }

@@ -69,6 +69,8 @@ pub(super) enum Concern {
     Requests,
     /// Each kind of reply that it writes.
     Replies,
+    /// Each kind of HTTP request that it gets, before and after that takes effect.
+    Effects,
     /// Its file operations, the requests that it sends, its replies, and the gaps between its calls.
     Steps,
     /// The end of each of those gaps, one moment in a request, and the earlier part of each gap.
@@ -106,6 +108,8 @@ pub(super) enum Condition {
     IsCalled,
     /// The same, or it syncs before it answers the built-in clients.
     Replies,
+    /// It is a dependency, and some of those requests are HTTP.
+    AnswersHttp,
     WritesData,
     /// `survives` names this fault.
     Survives(&'static str),
@@ -161,6 +165,8 @@ pub(super) enum Course {
     RequestInFlight,
     /// After the service has received a request, and before its caller has the reply.
     ReplyInFlight,
+    /// When a request has arrived, and the service has not read it.
+    InsteadOfReply,
     /// While it works, and again at the first messages of the new connection.
     AgainInHandshake,
     /// The links to the host are held until just after its restart.
@@ -373,6 +379,15 @@ pub(super) const SITUATIONS: &[Situation] = &[
         conditions: &[Condition::Replies],
         concern: Concern::Replies,
         course: Course::ReplyInFlight,
+        ..LOST_MESSAGE
+    },
+    Situation {
+        name: "error reply",
+        about: "The dependency answers 503, 429 or 500, before or after the request takes effect.",
+        verbs: &[VerbId::ErrorReply],
+        conditions: &[Condition::AnswersHttp],
+        concern: Concern::Effects,
+        course: Course::InsteadOfReply,
         ..LOST_MESSAGE
     },
     Situation {
@@ -594,6 +609,20 @@ pub(crate) fn describe_situation(name: &str) -> Option<&'static str> {
 /// From minutes, as after a late NTP correction, to a day.
 pub(super) fn clock_step_us(draw: &mut Draw<'_>) -> i64 {
     draw.one_of(&[2, 10, 60, 24 * 60]) * 60_000_000
+}
+
+/// Only 500 leaves open whether the request has taken effect. A single error tests the retry, and a series what follows the last one.
+pub(super) fn error_reply(action: Action, is_after_effect: bool, draw: &mut Draw<'_>) -> Action {
+    let mut action = if is_after_effect {
+        action.with("status", Value::Count(500)).with("after_effect", Value::Truth(true))
+    } else {
+        action.with("status", Value::Count(draw.one_of(&[503, 429, 500])))
+    };
+
+    if draw.one_in(3).is_some() {
+        action = action.with("times", Value::Count(1));
+    }
+    action
 }
 
 /// Most races need another task to pass, which may take as long as the timeout of a client.

@@ -7,7 +7,7 @@ use firedrill_world::HostIx;
 use super::activity::{CountedCall, Routine};
 use super::draw::millis;
 use super::planner::Planner;
-use super::points::{Work, WorkPoint};
+use super::points::{Part, Work, WorkPoint};
 use super::rota::CellPlan;
 use super::situations::{Concern, Course, Length};
 use super::space::LONG_IN_TEST_MS;
@@ -284,12 +284,12 @@ impl<'a> Planner<'a> {
 
     /// The start of a strike at its point.
     pub(super) fn at_point(&mut self, slot: Slot<'a>) -> Start<Trigger> {
-        let Some(WorkPoint { routine, gap, is_early }) = slot.mark.point else {
+        let Some(WorkPoint { routine, gap, part }) = slot.mark.point else {
             return self.after(None, Duration::ZERO, slot);
         };
         let Some(gap) = gap else { return self.after(Some(routine), Duration::ZERO, slot) };
 
-        let is_early = is_early || slot.mark.is_repeated && self.draw.one_in(2).is_some();
+        let is_early = part == Part::EarlyInGap || slot.mark.is_repeated && self.draw.one_in(2).is_some();
         let percent = if is_early { EARLY_IN_GAP } else { END_OF_GAP };
         let delay = self.share(gap.length, percent).min((slot.until - slot.from) / 2);
         let mut start = self.after(Some(routine), delay, slot);

@@ -14,7 +14,7 @@ use super::draw::is_drawn;
 use super::episode::{Episode, MILLISECOND};
 use super::planner::{POWER_LOSS_KEY, Planner};
 use super::rota::Rota;
-use super::situations::clock_step_us;
+use super::situations::{clock_step_us, error_reply};
 use super::survey::{Phase, Point};
 use crate::model::scenario::{
     Action, BOOTS, Breakpoint, CallFilter, EXITS, Facility, Operation, Pattern, Start, StepIx, Subject,
@@ -83,7 +83,7 @@ impl Rota<'_> {
             .verbs
             .iter()
             .copied()
-            .filter(|verb| is_drawn(verb, self.words))
+            .filter(|verb| is_drawn(verb, self.words) || verb.id().needs_http())
             .filter(is_possible)
             .collect()
     }
@@ -386,7 +386,12 @@ impl<'a> Planner<'a> {
 
     /// A fault at a place, with any values for its keys.
     pub(super) fn any_strike(&mut self, verb: &'static Verb, place: Place, lasts: Duration) -> Strike {
-        let mut action = self.draw.action(verb, self.rota.like.hosts.len());
+        let mut action = if verb.id() == VerbId::ErrorReply {
+            let is_after_effect = self.draw.one_in(2).is_some();
+            error_reply(Action::new(verb), is_after_effect, &mut self.draw)
+        } else {
+            self.draw.action(verb, self.rota.like.hosts.len())
+        };
         if self.backend.test().is_some() {
             action.args.0.remove(POWER_LOSS_KEY);
             if self.draw.one_in(2).is_some() {

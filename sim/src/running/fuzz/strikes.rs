@@ -10,9 +10,10 @@ use super::ageing::AgedTurn;
 use super::draw::{GONE_AFTER, at};
 use super::episode::{Episode, MILLISECOND};
 use super::planner::Planner;
+use super::points::Part;
 use super::rota::CellPlan;
 use super::settings::HostSettings;
-use super::situations::{Course, LinkFault, Replicas, UNTIL_OVERTAKEN};
+use super::situations::{Course, LinkFault, Replicas, UNTIL_OVERTAKEN, error_reply};
 use super::slots::{RECOVERY_IN_TEST, Sequel, Slot};
 use super::space::symbol;
 use super::survey::Phase;
@@ -76,6 +77,7 @@ impl<'a> Planner<'a> {
                 Course::RequestInFlight | Course::ReplyInFlight => {
                     self.lose_message(&mut episode, cell, slot)
                 }
+                Course::InsteadOfReply => self.reply_with_error(&mut episode, cell, slot),
                 Course::EarlyRequest => self.before_requests(&mut episode, cell, slot, round),
                 Course::AgainInHandshake => self.break_reconnect(&mut episode, cell, slot),
                 Course::WithoutLoad => self.without_load(&mut episode, cell, slot),
@@ -396,6 +398,15 @@ impl<'a> Planner<'a> {
 
         let on_port = routine.filter(|routine| routine.operation.is_on_network());
         episode.add(self.after(routine, delay, slot), reset(cell, on_port), Duration::ZERO);
+    }
+
+    fn reply_with_error(&mut self, episode: &mut Episode, cell: &CellPlan, slot: Slot<'a>) {
+        let point = slot.mark.point.filter(|_| slot.mark.position.is_some());
+        let is_after_effect = point.map_or(slot.index % 2 == 1, |point| point.part == Part::AfterEffect);
+
+        let start = self.after(point.map(|point| point.routine), Duration::ZERO, slot);
+        let action = Action::new(cell.verb).with("target", Target::Hosts(cell.hosts.clone()));
+        episode.add(start, error_reply(action, is_after_effect, &mut self.draw), slot.lasts);
     }
 
     fn break_reconnect(&mut self, episode: &mut Episode, cell: &CellPlan, slot: Slot<'a>) {

@@ -10,12 +10,12 @@ use std::sync::Arc;
 use firedrill_world::{HostIx, Instant, Machine, RequestId, Sim};
 
 pub use self::report::{
-    ASSERTS, Assertion, BlindSpot, Delay, DelayCause, Ending, Fragment, NodeReport, RAN, Task, Terminated,
-    WORK_SAMPLE,
+    ASSERTS, Assertion, BlindSpot, Delay, DelayCause, Ending, Fragment, NodeReport, OutsideTrouble, RAN,
+    Task, Terminated, WORK_SAMPLE,
 };
 pub use self::traffic::{Caller, ConnectionNumber, ExchangeId, Outcome, Request, Traffic};
 use crate::model::clients::{Op, Reply};
-use crate::model::record::{BrokenRule, Learned};
+use crate::model::record::{BrokenRule, Learned, LearnedEffect, MissingLines, ReportedEffect};
 use crate::model::scenario::stack::Role;
 use crate::model::scenario::{DrillSpec, Race};
 use crate::model::verdict::{Cause, Strike, Termination};
@@ -91,6 +91,12 @@ pub enum Observation {
     FirstStartOver(HostIx),
     /// The recorded visit has been learned.
     Learned(Learned),
+    /// A built-in client has learned which calls its writes cause.
+    LearnedEffects(Vec<LearnedEffect>),
+    /// An effect has gone wrong, and the file makes no promise about it.
+    ReportedEffect(ReportedEffect),
+    /// The file has to say more about an outside service.
+    MissingLines(MissingLines),
     /// The driver has a reply.
     Reply {
         /// The host that it asked.

@@ -34,6 +34,10 @@ pub enum NodeReport {
     Unstopped,
     /// It has released a lock or changed a file that another host waits for, on a shared volume.
     VolumeChanged,
+    /// It has seen calls that the built-in clients want to know, and keeps them for the orchestrator.
+    Calls,
+    /// A call to an outside service has gone wrong for a reason in the file.
+    Outside(OutsideTrouble),
     /// A program has declared or evaluated an assertion.
     Assertion(Assertion),
     /// A line in the file of assertions is none, for this reason.
@@ -293,4 +297,36 @@ impl NodeReport {
         let Self::Ended(Task::Step { .. }, ending) = self else { return None };
         ending.is_success().then(|| (RAN.name, format!("✓ {}", ending.command)))
     }
+}
+
+/// Why a call to an outside service has not worked.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize)]
+pub enum OutsideTrouble {
+    /// A program of the node has looked up this name, which the drill does not have.
+    Unresolved(String),
+    /// The stand-in of the node has no answer for a request.
+    NoRoute {
+        /// The request without its ids.
+        kind: String,
+        /// A route that would match it.
+        route: String,
+    },
+    /// An answer takes a field that its request lacks.
+    NoField {
+        /// The request without its ids.
+        kind: String,
+        /// The name of that field.
+        field: String,
+    },
+    /// The stand-in could not read a request, for this reason.
+    Unreadable(&'static str),
+    /// The host of this name has rejected the node's certificate.
+    Rejected(String),
+    /// TLS has failed in another way.
+    Tls {
+        /// The name of the other host.
+        caller: String,
+        /// What the library says.
+        why: String,
+    },
 }

@@ -47,6 +47,8 @@ pub struct Request {
     pub port: u16,
     /// Such as `POST /orders/*/pay`. `None` if the protocol is not decoded.
     pub kind: Option<String>,
+    /// Whether its protocol is HTTP.
+    pub is_http: bool,
     /// Whether a healthy server may leave it unanswered for a long time.
     pub may_block: bool,
     /// All bytes of an HTTP `GET`. They can contain secrets, so no record has them.

@@ -9,49 +9,54 @@ const HEAD_BYTES_MAX: usize = 64 * 1024;
 
 /// Collects lines up to an empty one. httparse cannot resume, so it is only given a head that is complete.
 #[derive(Debug, Default)]
-pub(super) struct Head {
+pub(crate) struct Head {
     bytes: Vec<u8>,
 }
 
 impl Head {
     /// Consumes at most one line, and returns whether it was the empty one that completes the head.
-    pub(super) fn read_line(&mut self, input: &mut &[u8]) -> Result<bool, Fallback> {
+    pub(crate) fn read_line(&mut self, input: &mut &[u8]) -> Result<bool, Fallback> {
         append_line(&mut self.bytes, input)?;
         Ok(self.bytes.ends_with(b"\n\r\n") || self.bytes.ends_with(b"\n\n"))
     }
 
-    pub(super) fn bytes(&self) -> &[u8] {
+    pub(crate) fn bytes(&self) -> &[u8] {
         &self.bytes
     }
 
-    pub(super) fn clear(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.bytes.clear();
     }
 }
 
 /// What is left of a body.
 #[derive(Debug)]
-pub(super) enum Body {
+pub(crate) enum Body {
     Sized(usize),
     Chunked(Chunks),
     UntilClose,
 }
 
 impl Body {
-    pub(super) fn chunked() -> Self {
+    pub(crate) fn chunked() -> Self {
         Self::Chunked(Chunks { data_bytes: 0, next_line: ChunkLine::Size, line: Vec::new() })
     }
 
     /// Consumes what belongs to the body, and returns whether that was its end.
     pub(super) fn skip(&mut self, input: &mut &[u8]) -> Result<bool, Fallback> {
+        self.read(input, &mut |_| {})
+    }
+
+    /// The same, and hands its data to `keep`.
+    pub(crate) fn read(&mut self, input: &mut &[u8], keep: &mut impl FnMut(&[u8])) -> Result<bool, Fallback> {
         match self {
             Self::Sized(remaining) => {
-                take_counted(input, remaining);
+                keep(take_counted(input, remaining));
                 Ok(*remaining == 0)
             }
-            Self::Chunked(chunks) => chunks.skip(input),
+            Self::Chunked(chunks) => chunks.read(input, keep),
             Self::UntilClose => {
-                *input = &[];
+                keep(std::mem::take(input));
                 Ok(false)
             }
         }
@@ -60,7 +65,7 @@ impl Body {
 
 /// The position in a chunked body: RFC 9112, section 7.1.
 #[derive(Debug)]
-pub(super) struct Chunks {
+pub(crate) struct Chunks {
     /// The bytes of data that precede the next line.
     data_bytes: usize,
     next_line: ChunkLine,
@@ -75,9 +80,9 @@ enum ChunkLine {
 }
 
 impl Chunks {
-    fn skip(&mut self, input: &mut &[u8]) -> Result<bool, Fallback> {
+    fn read(&mut self, input: &mut &[u8], keep: &mut impl FnMut(&[u8])) -> Result<bool, Fallback> {
         while !input.is_empty() {
-            take_counted(input, &mut self.data_bytes);
+            keep(take_counted(input, &mut self.data_bytes));
             append_line(&mut self.line, input)?;
             if !self.line.ends_with(b"\n") {
                 break;

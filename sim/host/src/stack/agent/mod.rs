@@ -75,6 +75,7 @@ impl Agent {
     pub(crate) fn begin_overlap(&mut self, fault: FaultId, users: usize) {
         self.overlap = Some(fault);
         self.io.mailbox().further_users = users - 1;
+        self.io.mailbox().has_overlapped = true;
     }
 
     pub(crate) fn end_overlap(&mut self, fault: FaultId) {

@@ -26,11 +26,6 @@ impl Host {
         self.kernel.net.public_ports()
     }
 
-    /// The names that its programs have looked up, and that the drill does not have.
-    pub(in crate::stack) fn unresolved_names(&self) -> impl Iterator<Item = &String> {
-        self.kernel.net.unresolved.iter()
-    }
-
     /// Lets its kernel report to the client of a race.
     pub(in crate::stack) fn join_race(&mut self, interleaving: Interleaving) {
         self.kernel.holds.interleaving = Some(interleaving);

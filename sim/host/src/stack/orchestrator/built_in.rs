@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use firedrill::orchestrator::{InjectedFault, Observation, Phase};
 use firedrill::record::{BrokenRule, Detail};
 use firedrill::scenario::VerbId;
-use firedrill::scenario::stack::{BuiltInCheck, CHECK, SETUP, Section, Service};
+use firedrill::scenario::stack::{BuiltInCheck, CHECK, OUTSIDE, SETUP, Section, Service};
 use firedrill::verdict::Cause;
 use firedrill_world::{Duration, HostIx, Instant};
 
@@ -17,8 +17,8 @@ use crate::workloads::io::{CheckOrder, Failure, Judgement, Mailbox, Notice};
 pub(super) struct Progress {
     /// The client that waits for a restart, and whether the services have stopped.
     restart: Option<(HostIx, bool)>,
-    /// The checks that nothing could fail.
-    pub(super) unjudged: BTreeSet<BuiltInCheck>,
+    /// The checks that nothing could fail, each with its client.
+    pub(super) unjudged: BTreeSet<(HostIx, BuiltInCheck)>,
     /// The hosts that have booted again during the drill, and have forgotten what their clients knew.
     pub(super) rebooted: BTreeSet<HostIx>,
 }
@@ -57,9 +57,12 @@ impl Orchestration {
                 match notice {
                     Notice::WantsRestart => self.built_in.restart = Some((host, false)),
                     Notice::Learned(learned) => self.observations.push(Observation::Learned(learned)),
-                    Notice::CannotJudge(check) => _ = self.built_in.unjudged.insert(check),
+                    Notice::LearnedEffects(effects) => self.hear_learned_effects(effects),
+                    Notice::ReportedEffect(failure) => self.hear_reported_effect(failure),
+                    Notice::OutsideWarning(why) => self.observations.push(Observation::Warning(OUTSIDE, why)),
+                    Notice::CannotJudge(check) => _ = self.built_in.unjudged.insert((host, check)),
                     Notice::SetupFailed(why) if self.phase == Phase::Setup => {
-                        let why = why + &self.unresolved_names(sim);
+                        let why = why + &self.troubles_with_outside();
                         self.fail(SETUP, host, &why);
                     }
                     Notice::SetupFailed(_) => {}
@@ -75,24 +78,6 @@ impl Orchestration {
                 }
             }
         }
-    }
-
-    /// A clause for the failure of a set-up: a service that cannot reach an outside host fails the requests that need it.
-    fn unresolved_names(&self, sim: &Sim) -> String {
-        let mut clauses = Vec::new();
-        for host in self.hosts() {
-            let names = sim.machine(host).into_iter().flat_map(Host::unresolved_names);
-            let names: Vec<&str> = names.map(String::as_str).collect();
-            if !names.is_empty() {
-                clauses.push(format!("; {} could not resolve {}", self.names[host.0], names.join(", ")));
-            }
-        }
-
-        if clauses.is_empty() {
-            return String::new();
-        }
-        clauses.concat()
-            + "; a drill has no internet, so give such a name to a service of the stack with `aliases`"
     }
 
     /// The services whose memory a drill may take, and whose data is under test.

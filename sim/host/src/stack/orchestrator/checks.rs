@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use firedrill::orchestrator::{Ending, Observation, Phase, Task};
 use firedrill::record::BrokenRule;
 use firedrill::say::time;
-use firedrill::scenario::stack::{CHECK, Check, Section};
+use firedrill::scenario::stack::{BuiltInCheck, CHECK, Check, Section};
 use firedrill::verdict::Cause;
 use firedrill_world::{Duration, HostIx, Instant};
 
@@ -53,7 +53,10 @@ impl Orchestration {
         for (place, check) in
             self.stack.checks.clone().into_iter().enumerate().filter(|(_, check)| check.host == host)
         {
-            if check.built_in.is_some_and(|check| self.built_in.unjudged.contains(&check)) {
+            let cannot_fail = |check| {
+                check == BuiltInCheck::CountEffects || self.built_in.unjudged.contains(&(host, check))
+            };
+            if check.built_in.is_some_and(cannot_fail) {
                 continue;
             }
             self.observations.push(Observation::Property {
@@ -103,7 +106,8 @@ impl Orchestration {
             return true;
         };
         let lost = self.lost_members(sim);
-        let is_unjudged = check.built_in.is_some_and(|check| self.built_in.unjudged.contains(&check));
+        let is_unjudged =
+            check.built_in.is_some_and(|check| self.built_in.unjudged.contains(&(*host, check)));
         if is_unjudged || lost.contains(host) && self.stack.runs_without(check, &lost) {
             self.checks.over += 1;
             return false;

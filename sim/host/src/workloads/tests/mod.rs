@@ -138,6 +138,9 @@ fn play(section: &str, server: &mut dyn Server) -> Outcome {
                 Notice::Learned(learned) => outcome.learned = learned,
                 Notice::CannotJudge(check) => checks.retain(|other| *other != check),
                 Notice::Warning(why) => outcome.warnings.push(why),
+                Notice::LearnedEffects(_) | Notice::ReportedEffect(_) | Notice::OutsideWarning(_) => {
+                    unreachable!("these tests have no outside services")
+                }
                 Notice::Raced(_) | Notice::RaceWarning(_) => unreachable!("these tests have no steps"),
                 Notice::Judged(Judgement::Undecided) => _ = checks.pop(),
                 Notice::Judged(Judgement::Unread(_)) => outcome.unread.push(checks.pop().unwrap()),

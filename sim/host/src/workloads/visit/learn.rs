@@ -4,9 +4,10 @@
 //! changes for those reasons is seen to vary.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
 use firedrill::scenario::stack::VisitKeys;
-use firedrill_world::Duration;
+use firedrill_world::{Duration, Instant};
 
 use super::account::{self, Account};
 use super::counters::{self, Counter};
@@ -18,6 +19,8 @@ use super::recording::Recording;
 use super::search::{Samples, find_plan};
 use super::session::{Server, Session};
 use super::transcript::Transcript;
+use crate::workloads::effects::{Effects, Experiment, Sample};
+use crate::workloads::io::Io;
 
 /// The age at which samples are read first, and last.
 pub(super) const SETTLED_AFTER: Duration = Duration::from_secs(30);
@@ -40,12 +43,14 @@ pub(super) struct Lesson {
     /// The requests that may take an id from the wrong answer.
     pub(super) ambiguous: Vec<usize>,
     pub(super) visit_takes: Duration,
+    pub(super) effects: Effects,
 }
 
 pub(super) async fn learn(
     server: &Server<'_>,
     recording: &Recording,
     keys: &VisitKeys,
+    effects: Effects,
 ) -> Result<Lesson, String> {
     let io = server.io;
     for (key, patterns) in [("reads", &keys.reads), ("writes", &keys.writes), ("skip", &keys.skip)] {
@@ -54,6 +59,7 @@ pub(super) async fn learn(
         }
     }
 
+    let began_at = io.now();
     let (plan, Samples { sessions, mut answers, longest, .. }) = find_plan(server, recording, keys).await?;
 
     let witnesses = sessions.iter().cloned().collect();
@@ -67,23 +73,35 @@ pub(super) async fn learn(
         accounts: Vec::new(),
         ambiguous: Vec::new(),
         visit_takes: longest,
+        effects,
     };
     let reads = lesson.plan.distinct_reads();
     if lesson.plan.writes().is_empty() || reads.is_empty() {
         lesson.model = Model::learn(&lesson.plan, &[], &answers, &keys.ignore).0;
         lesson.accounts = account::open(&lesson);
+
+        // Without any reads, an empty time stands for them.
+        let reading = io.now()..=began_at;
+        if lesson.effects.may_exist(io, &reading, began_at) {
+            io.sleep(SETTLED_AFTER).await;
+        }
+        lesson.learn_effects(io, &sessions, began_at, reading);
         return Ok(lesson);
     }
 
     io.sleep(SETTLED_AFTER).await;
+    let reading_began_at = io.now();
     let mut views = Vec::new();
     for (state, session) in sessions.iter().filter(|(state, _)| !state.lost_answer) {
         views.push((*state, lesson.view(server, session, *state, &reads).await));
     }
+    let reading = reading_began_at..=io.now();
+
     let answered = sessions.iter().filter(|(state, _)| !state.lost_answer).map(|(_, session)| session);
     lesson.recoveries = recoveries(&lesson.plan, &answered.zip(&views).collect::<Vec<_>>());
 
     io.sleep(OLDEST_SAMPLE - SETTLED_AFTER).await;
+    lesson.learn_effects(io, &sessions, began_at, reading);
     io.restart_services().await;
     let after_restart = await_visit(server, &lesson.plan).await?;
     answers
@@ -170,6 +188,24 @@ fn recoveries(plan: &Plan, samples: &[(&Session, &(State, View))]) -> BTreeMap<u
 }
 
 impl Lesson {
+    fn learn_effects(
+        &mut self,
+        io: &Io,
+        sessions: &[(State, Session)],
+        began_at: Instant,
+        reading: RangeInclusive<Instant>,
+    ) {
+        let sample = |(state, session): &(State, Session)| Sample {
+            unit: session.unit(),
+            marks: session.marks(),
+            writes: state.writes,
+        };
+        let samples = sessions.iter().filter(|(state, _)| !state.lost_answer).map(sample).collect();
+        let steps = self.plan.writes().into_iter().map(|write| (write, self.plan.name(write))).collect();
+
+        self.effects.learn(io, &Experiment { steps, samples, began_at, reading });
+    }
+
     /// A source of an id is confirmed if the request shows the visit's own names, or if it takes part in a change of the visit's view.
     fn drop_ambiguous_reads(&mut self) {
         let writes = self.plan.writes();

@@ -45,6 +45,8 @@ use firedrill_world::Duration;
 use self::audit::Audit;
 use self::recording::Recording;
 use self::session::Server;
+pub(super) use self::transcript::show_request;
+use super::effects::Effects;
 use super::io::{Io, Notice};
 
 const COMMAND_TIMEOUT: Duration = Duration::from_secs(600);
@@ -57,6 +59,8 @@ const EVERY_MAX: Duration = Duration::from_millis(250);
 pub(crate) struct RecordedVisit {
     client: BuiltIn,
     keys: Arc<VisitKeys>,
+    /// Before any learning.
+    effects: Effects,
     /// `None` if a command is recorded in the set-up.
     recording: Option<Arc<Recording>>,
 }
@@ -73,7 +77,9 @@ impl RecordedVisit {
         stack: &Stack,
         problems: &mut Problems,
     ) -> Option<Self> {
-        let mut visit = Self { client: client.clone(), keys: Arc::new(keys.clone()), recording: None };
+        let effects = Effects::read(stack, problems);
+        let mut visit =
+            Self { client: client.clone(), keys: Arc::new(keys.clone()), effects, recording: None };
         let Recorded::Har((path, span)) = &keys.recorded else { return Some(visit) };
 
         let recording = har::load(path, keys).map_err(|error| {
@@ -113,7 +119,7 @@ impl RecordedVisit {
         let every = self.client.every.unwrap_or(usual_every);
         let server = Server::new(io, service, port, self.client.patience, every);
 
-        let lesson = learn::learn(&server, &recording, &self.keys).await?;
+        let lesson = learn::learn(&server, &recording, &self.keys, self.effects.clone()).await?;
         summary::report(io, &recording, &lesson);
 
         io.await_drill().await;

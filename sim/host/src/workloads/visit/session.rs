@@ -11,6 +11,7 @@ use super::parts::{Place, Role};
 use super::plan::{Plan, Substitute, Template};
 use super::transcript::Transcript;
 use super::words::{is_number, is_uuid, names_idempotency_key, tag};
+use crate::workloads::effects::Marks;
 use crate::workloads::http::{Headers, Request, Response};
 use crate::workloads::io::{Framing, Io, NoAnswer, Outgoing};
 
@@ -169,6 +170,15 @@ fn spell(value: &str, number: u32) -> String {
 }
 
 impl Session {
+    /// The number by which its effects know it.
+    pub(super) fn unit(&self) -> u64 {
+        self.number.into()
+    }
+
+    pub(super) fn marks(&self) -> Marks {
+        Marks { name: self.tag.clone(), values: self.values.clone() }
+    }
+
     /// What this visit sends for a recorded value that is fresh.
     pub(super) fn spell(&self, value: &str) -> String {
         spell(value, self.number)
@@ -325,10 +335,12 @@ impl Session {
     pub(super) async fn step(&mut self, server: &Server<'_>, plan: &Plan, index: usize) -> Step {
         let request = self.render(plan, index).expect("a visit ends when it lacks a value");
         let label = server.io.is_working().then(|| plan.label(index));
+        let sent_at = server.io.now();
         let answer = server.send(&request, label).await;
 
         if plan.requests[index].is_write && answer != Err(NoAnswer::NotSent) {
             server.tally(index).sent += 1;
+            server.io.note_write(self.unit(), index, sent_at, answer == Err(NoAnswer::TimedOut));
         }
         self.take_answer(plan, index, Transcript { request, answer })
     }

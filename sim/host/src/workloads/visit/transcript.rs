@@ -48,18 +48,22 @@ impl Transcript {
 
     /// Headers and credentials are left out.
     pub(super) fn shown(&self, role: ExchangeRole) -> ShownExchange {
-        let mut request = self.request.method.clone();
-        for (place, parts) in parts::split(&self.request) {
-            if matches!(place, Place::Target | Place::Body) {
-                request.push(' ');
-                request.extend(parts.iter().map(|part| if is_credential(part) { "***" } else { &part.raw }));
-            }
-        }
-
         let answer = match &self.answer {
             Ok(response) => format!("{} {}", response.status, response.text()),
             Err(why) => why.text().to_owned(),
         };
-        ShownExchange { role, request, answer, focus: String::new() }
+        ShownExchange { role, request: show_request(&self.request), answer, focus: String::new() }
     }
+}
+
+/// The method, the target and the body, without credentials.
+pub(in crate::workloads) fn show_request(request: &Request) -> String {
+    let mut shown = request.method.clone();
+    for (place, parts) in parts::split(request) {
+        if matches!(place, Place::Target | Place::Body) {
+            shown.push(' ');
+            shown.extend(parts.iter().map(|part| if is_credential(part) { "***" } else { &part.raw }));
+        }
+    }
+    shown
 }

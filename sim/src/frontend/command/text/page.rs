@@ -9,6 +9,7 @@ use super::verdict;
 use crate::frontend::command::played::Played;
 use crate::model::record::basis::Tally;
 use crate::model::record::{Conclusion, EventKind};
+use crate::model::text::inert;
 use crate::model::text::say::{self, count, span};
 use crate::output::results::{self, Format, Results};
 use crate::output::terminal::style::{BAD, FAINT, GOOD, STRONG, paint, plural};
@@ -114,13 +115,19 @@ impl Page<'_> {
         if detail == Detail::Basis || played.conclusion != Conclusion::Pass {
             labelled(f, "system", say::system(played.backend), cells)?;
         }
-        played
-            .outcome
-            .record
-            .basis
-            .facts()
-            .iter()
-            .try_for_each(|(label, value)| labelled(f, label, value, cells))
+
+        let basis = &played.outcome.record.basis;
+        basis.facts().iter().try_for_each(|(label, value)| labelled(f, label, value, cells))?;
+
+        // These lines are to be copied, so they are neither labelled nor wrapped.
+        if !basis.outside.missing.is_empty() {
+            writeln!(f, "\n  Add this to the file, and fill in the answers:")?;
+        }
+        for section in &basis.outside.missing {
+            writeln!(f, "\n    {}", section.header)?;
+            section.lines.iter().try_for_each(|line| writeln!(f, "    {}", inert::line(line)))?;
+        }
+        Ok(())
     }
 }
 

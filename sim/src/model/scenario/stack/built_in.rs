@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use firedrill_world::HostIx;
 
-use super::{Check, Section, Stack};
+use super::{Check, Section, Service, Stack};
 use crate::model::file::{Entry, Fields, Key, Kind, Problems, Span, Table, key, need, suggestion, texts};
 
 /// The learning of a visit waits for minutes, and restarts the services.
@@ -240,9 +240,17 @@ pub enum BuiltInCheck {
     NoLostJob,
     NoDuplicatedJob,
     NoSlowJob,
+    /// It cannot fail: it counts the effects for the three that follow, and reports those that nobody has promised.
+    CountEffects,
+    NoRepeatedEffect,
+    NoLostEffect,
+    NoOrphanedEffect,
 }
 
 impl BuiltInCheck {
+    /// The checks of the calls to outside services.
+    pub const OF_EFFECTS: [Self; 3] = [Self::NoRepeatedEffect, Self::NoLostEffect, Self::NoOrphanedEffect];
+
     /// Findings and `known` refer to a check by this name, so it must not change.
     pub const fn name(self) -> &'static str {
         match self {
@@ -255,21 +263,30 @@ impl BuiltInCheck {
             Self::NoLostJob => "no job is lost",
             Self::NoDuplicatedJob => "no job is done twice",
             Self::NoSlowJob => "no job is slow",
+            Self::CountEffects => "outside effects are counted",
+            Self::NoRepeatedEffect => "no outside effect happens twice",
+            Self::NoLostEffect => "no outside effect is lost",
+            Self::NoOrphanedEffect => "no outside effect lacks its write",
         }
     }
 }
 
 impl Load {
-    fn checks(&self) -> Vec<BuiltInCheck> {
+    fn checks(&self, may_have_effects: bool) -> Vec<BuiltInCheck> {
         use BuiltInCheck::*;
 
+        let of_effects = [CountEffects, NoRepeatedEffect, NoLostEffect, NoOrphanedEffect];
+        let of_effects: &[BuiltInCheck] = if may_have_effects { &of_effects } else { &[] };
         let Self::Jobs(jobs) = self else {
-            return vec![NewVisit, WritesLast, WritesAreWhole, WritesAppearOnce, UserReturns];
+            // A user who returns sends a write again, and may rightly cause its effects again.
+            return [&[NewVisit, WritesLast, WritesAreWhole, WritesAppearOnce], of_effects, &[UserReturns]]
+                .concat();
         };
         let mut checks = vec![NoStuckJob];
         checks.extend((!jobs.may_lose).then_some(NoLostJob));
         checks.extend((!jobs.may_repeat).then_some(NoDuplicatedJob));
         checks.extend(jobs.within.map(|_| NoSlowJob));
+        checks.extend(of_effects);
         checks
     }
 }
@@ -381,7 +398,8 @@ impl Stack {
         self.add_service(Section::Client, (entry, &of_host), problems);
         self.services.last_mut().expect("one was just added").start_within = LEARNS_WITHIN;
 
-        self.checks.extend(load.checks().into_iter().map(|check| Check {
+        let may_have_effects = self.services.iter().any(Service::may_have_effects);
+        self.checks.extend(load.checks(may_have_effects).into_iter().map(|check| Check {
             name: check.name().to_owned(),
             command: String::new(),
             host,

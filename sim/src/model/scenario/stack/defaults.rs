@@ -13,7 +13,7 @@ const READY_MADE: [(&str, &str); 7] = [
     ("redis", include_str!("defaults/redis.toml")),
     ("valkey", include_str!("defaults/valkey.toml")),
 ];
-const DEPENDENCY: &str = include_str!("defaults/dependency.toml");
+pub(super) const DEPENDENCY: &str = include_str!("defaults/dependency.toml");
 
 /// `list services`
 pub(crate) fn list_ready_made(out: &mut dyn Write) -> io::Result<()> {
@@ -64,7 +64,7 @@ fn ready_made(keys: &Table, problems: &mut Problems) -> Option<(&'static str, Sp
 }
 
 /// Messages about a default point to the key that has asked for it.
-fn lay_under(keys: &mut Table, defaults: &str, span: Span) {
+pub(super) fn lay_under(keys: &mut Table, defaults: &str, span: Span) {
     let defaults = toml::from_str(defaults).expect("a test reads all of them");
     if let Value::Table(mut merged) = crate::model::scenario::compose::node(&defaults, span).value {
         merged.merge(std::mem::take(keys));

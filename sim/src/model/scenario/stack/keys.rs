@@ -4,6 +4,7 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use super::Section;
+use super::outside::{self, DELIVERY, IDEMPOTENCY_KEY, NO_EFFECT, OUTSIDE};
 use crate::model::file::{Form, Key, Kind, key, need};
 use crate::model::scenario::TOP;
 
@@ -57,6 +58,9 @@ const SERVICE: &[Key] = &[
          the checks [default: 0].",
     ),
     key("aliases", Kind::TEXTS, "Additional host names for the service, such as \"db.internal\"."),
+    DELIVERY,
+    NO_EFFECT,
+    IDEMPOTENCY_KEY,
     key(
         "depends_on",
         Kind::TEXTS,
@@ -152,6 +156,11 @@ pub(crate) const STACK_TOP: &[Key] = &[
         "compose",
         Kind::table(crate::model::scenario::compose::KEYS),
         "The services of a Compose file. [service.NAME] overrides their keys.",
+    ),
+    key(
+        OUTSIDE,
+        named(&Kind::table(outside::KEYS)),
+        "Services on the internet that the stack calls, with or without TLS. Each is a stand-in, or a real server if it has a `program`.",
     ),
     key(
         "client",

@@ -7,6 +7,7 @@ mod defaults;
 mod faults;
 mod keys;
 mod nodes;
+mod outside;
 mod procedures;
 mod read;
 mod write;
@@ -26,6 +27,8 @@ pub use self::faults::{FaultVerb, Faults};
 pub use self::keys::START_WITHIN;
 pub(crate) use self::keys::{TOP_OF_PROGRAMS, WORKLOADS};
 pub(crate) use self::nodes::{Surroundings, refuse_misplaced_setup};
+#[doc(hidden)]
+pub use self::outside::{Answer, Delivery, EffectKeys, OUTSIDE, Outside};
 pub(crate) use self::procedures::KEYS_OF_PROCEDURE;
 pub(crate) use self::read::{read, sections};
 pub(super) use self::write::{source, write_sections};
@@ -130,6 +133,12 @@ pub struct Service {
     pub(crate) is_ready_made: bool,
     /// Whether it is written as `[nodes]`, which has defaults of its own.
     pub is_shorthand: bool,
+    /// `None` unless it is written as `[outside.NAME]`.
+    #[doc(hidden)]
+    pub outside: Option<Outside>,
+    /// How the calls to it are judged.
+    #[doc(hidden)]
+    pub effects: EffectKeys,
     pub(crate) table: Table,
 }
 
@@ -228,7 +237,7 @@ impl Stack {
     pub(crate) fn span_of(&self, host: HostIx) -> Option<Span> {
         let service = self.services.iter().find(|service| service.hosts.contains(&host))?;
 
-        ["service", "client"].into_iter().find_map(|section| {
+        ["service", OUTSIDE, "client"].into_iter().find_map(|section| {
             let Value::Table(named) = &self.sections.get(section)?.node.value else { return None };
             named.get(&service.name).map(|entry| entry.key_span)
         })
@@ -350,8 +359,8 @@ impl Stack {
         if service.is_shorthand {
             return;
         }
-        if self.shorthand().is_some() {
-            // [config] describes the nodes. A client must not inherit their `program`, `setup` or `ready`.
+        if self.shorthand().is_some() || service.is_stand_in() {
+            // [config] describes the nodes. A client or a stand-in must not inherit their `program`, `setup` or `ready`.
             config.entries.clear();
         }
 

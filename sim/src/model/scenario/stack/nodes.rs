@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use firedrill_world::HostIx;
 
 use super::keys::{START_WITHIN, WAIT_FOR_SETUP};
-use super::{Faults, Section, Service, Stack};
+use super::{EffectKeys, Faults, Section, Service, Stack};
 use crate::model::file::{Entry, Problems, Table, Value};
 use crate::model::scenario::Host;
+use crate::model::scenario::date::DATE;
 
 /// The name by which steps, checks and clients refer to all hosts of `[nodes]`.
 pub(super) const SERVICE_NAME: &str = "nodes";
@@ -50,6 +51,8 @@ impl Stack {
             may_lose: 0,
             is_ready_made: false,
             is_shorthand: true,
+            outside: None,
+            effects: EffectKeys::default(),
             table: Table::default(),
         });
     }
@@ -89,11 +92,11 @@ impl Stack {
     }
 }
 
-/// Reports `wait_for_setup` in the configuration of single hosts, where it would be ignored.
+/// Reports the keys of the whole file in the configuration of single hosts, where they would be ignored.
 pub(crate) fn refuse_misplaced_setup<'t>(tables: impl Iterator<Item = &'t Table>, problems: &mut Problems) {
-    for entry in tables.filter_map(|table| table.get(WAIT_FOR_SETUP)) {
+    for entry in tables.flat_map(|table| [WAIT_FOR_SETUP, DATE].map(|key| table.get(key))).flatten() {
         problems
-            .add(entry.key_span, "`wait_for_setup` applies to the whole file", "not to single hosts")
+            .add(entry.key_span, format!("`{}` applies to the whole file", entry.key), "not to single hosts")
             .help("move it to [config]");
     }
 }

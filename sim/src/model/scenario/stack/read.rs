@@ -7,7 +7,10 @@ use firedrill_world::HostIx;
 
 use super::keys::{self, CHECK, COMMAND, FAULTS, PROCEDURE, ROLE, STACK_TOP, START_WITHIN, WAIT_FOR_SETUP};
 use super::nodes::{SERVICE_NAME, Surroundings, refuse_misplaced_setup};
-use super::{ANY_OF, Check, Driver, Faults, Offered, Procedure, Role, RoleProbe, Section, Service, Stack};
+use super::{
+    ANY_OF, Check, Driver, EffectKeys, Faults, OUTSIDE, Offered, Procedure, Role, RoleProbe, Section,
+    Service, Stack,
+};
 use crate::model::file::{
     Entry, Fields, Kind, Problems, Span, Table, Value, entry_table, id, suggestion, texts, wrong,
 };
@@ -39,9 +42,9 @@ pub(crate) fn read(sections: &Table, file: Surroundings<'_>, problems: &mut Prob
 
     let top = Fields::open(&expanded, STACK_TOP, "a stack", sections.span, problems);
     let services = named(&top, "service", problems);
+    let outside = named(&top, OUTSIDE, problems);
     if !services.is_empty() {
         services.iter().for_each(|service| stack.add_service(Section::Service, *service, problems));
-        stack.read_dependencies(problems);
     } else if !file.nodes.is_empty() {
         stack.add_nodes(file);
         if file.nodes.iter().any(|node| node.name == SERVICE_NAME) {
@@ -53,21 +56,31 @@ pub(crate) fn read(sections: &Table, file: Surroundings<'_>, problems: &mut Prob
                 )
                 .help("rename the host");
         }
-    } else {
+    } else if outside.is_empty() {
         problems
             .add(sections.span, "a stack needs a service", "there is no [service.NAME]")
             .help("write for example [service.db] with a `program`");
         return stack;
     }
 
+    outside.into_iter().for_each(|section| stack.add_outside(section, problems));
+    stack.read_dependencies(problems);
+    stack.wait_for_outside();
+
     for client in named(&top, "client", problems) {
         stack.add_service(Section::Client, client, problems);
     }
     stack.add_built_in_clients(&top, problems);
+    stack.check_deliveries(problems);
     if let Some(driver) = top.table("driver", problems) {
         stack.add_service(Section::Driver, driver, problems);
     }
-    services.iter().for_each(|service| stack.read_aliases(*service, problems));
+    for (service, table) in &services {
+        table
+            .get("aliases")
+            .into_iter()
+            .for_each(|aliases| stack.add_aliases(&service.key, aliases, problems));
+    }
     if stack.hosts.len() > HOSTS_MAX {
         problems.add(
             sections.span,
@@ -225,6 +238,8 @@ impl Stack {
             fails_over: is_service && fields.bool("failover", problems) == Some(true),
             tries_failover: is_service && fields.entry("failover").is_none(),
             may_lose: is_service.then(|| fields.size("may_lose", problems)).flatten().unwrap_or_default(),
+            outside: None,
+            effects: if is_service { EffectKeys::read(&fields, problems) } else { EffectKeys::default() },
             table: Table { span, ..table.clone() },
         });
         self.check_failover(problems);
@@ -303,8 +318,7 @@ impl Stack {
         }
     }
 
-    fn read_aliases(&mut self, (service, table): (&Entry, &Table), problems: &mut Problems) {
-        let Some(entry) = table.get("aliases") else { return };
+    pub(super) fn add_aliases(&mut self, service: &str, entry: &Entry, problems: &mut Problems) {
         let is_label = |label: &str| {
             (1..64).contains(&label.len())
                 && label.chars().all(|char| char.is_ascii_alphanumeric() || "-_".contains(char))
@@ -326,12 +340,12 @@ impl Stack {
                     .add(span, format!("the name `{alias}` is taken"), "leads elsewhere")
                     .help("give each alias to one service");
             } else {
-                self.aliases.push((alias.to_owned(), service.key.clone()));
+                self.aliases.push((alias.to_owned(), service.to_owned()));
             }
         }
     }
 
-    fn waits_for(&self, service: usize, other: usize) -> bool {
+    pub(super) fn waits_for(&self, service: usize, other: usize) -> bool {
         service == other || self.services[service].depends_on.iter().any(|next| self.waits_for(*next, other))
     }
 
@@ -359,7 +373,11 @@ impl Stack {
     fn servers(&self, fields: &Fields<'_>, span: Span, problems: &mut Problems) -> Vec<HostIx> {
         let names = fields.entry("service").and_then(|entry| texts(entry, Kind::HOSTS, true, problems));
         let Some(names) = names.filter(|names| !names.is_empty()) else {
-            if self.services.get(1).is_some_and(|second| second.section == Section::Service) {
+            if self
+                .services
+                .get(1)
+                .is_some_and(|second| second.section == Section::Service && second.outside.is_none())
+            {
                 problems
                     .add(
                         span,

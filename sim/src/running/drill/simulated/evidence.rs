@@ -152,6 +152,9 @@ impl<S: System> Simulated<'_, S> {
             Observation::FirstStartBegun(host) => self.calls.set_starting(host, true),
             Observation::FirstStartOver(host) => self.calls.set_starting(host, false),
             Observation::Learned(learned) => self.basis.learned = Some(Box::new(learned)),
+            Observation::LearnedEffects(effects) => self.basis.outside.effects.extend(effects),
+            Observation::ReportedEffect(effect) => self.basis.outside.reported.push(effect),
+            Observation::MissingLines(lines) => self.basis.outside.add_missing(lines),
             Observation::Reply { server, id, reply, is_taken } => self.answered(server, id, reply, is_taken),
         }
     }

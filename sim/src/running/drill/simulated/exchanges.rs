@@ -2,7 +2,7 @@
 //!
 //! Invariant: nothing here changes the run. Only [`resumption`](super::resumption) acts on the account.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -75,6 +75,8 @@ pub(super) struct HostWork {
     pub(super) span: Option<(Instant, Instant)>,
     /// The requests of each caller until the first fault.
     pub(super) callers: BTreeMap<HostIx, CallerSpan>,
+    /// The ports on which it has received HTTP requests, other than those of its own replicas.
+    pub(super) http_ports: BTreeSet<u16>,
     /// When it has answered a request with success, other than one of its own replicas.
     pub(super) served_at: Vec<Instant>,
     /// When it last did that for each caller.
@@ -151,6 +153,9 @@ impl Exchanges {
         let replicas = stack.service_of(server).map_or(&[][..], |service| &service.hosts);
         let is_from_replica = matches!(caller, Caller::Host(host) if replicas.contains(&host));
 
+        if request.is_http && !is_from_replica {
+            self.hosts[server.0].http_ports.insert(request.port);
+        }
         if let Some(position) = kind.filter(|_| caller == Caller::Testbed) {
             self.kinds[position].is_repetition_unanswered = true;
         }

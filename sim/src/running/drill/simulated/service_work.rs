@@ -77,6 +77,9 @@ impl<S: System> Simulated<'_, S> {
                 resumed_after_us: served_at.map(|at| micros(at.since(faults_end))),
                 resumed_callers: self.resumed_callers(service),
                 callers: self.callers_of(service),
+                http_ports: BTreeSet::from_iter(hosts().flat_map(|work| work.http_ports.clone()))
+                    .into_iter()
+                    .collect(),
                 volume_sharers: self.volume_sharers(service),
                 first_start: self.calls.first_start(service.hosts[0]),
             }

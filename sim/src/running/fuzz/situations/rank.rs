@@ -6,6 +6,7 @@ use super::{CONCURRENCY, Course, POWER_LOSS, POWER_LOSS_WHEN_AGED, PROCEDURE, SI
 const BY_YIELD: &[&str] = &[
     "request twice",
     "lost reply",
+    "error reply",
     "broken reconnect",
     "long outage",
     "long silence",

@@ -3,6 +3,7 @@
 //! A difference fails a check only if it persists, and has no [innocent explanation](excuses).
 
 mod blame;
+mod effects;
 mod excuses;
 mod new_visit;
 mod returning;
@@ -20,6 +21,7 @@ use super::learn::{Lesson, OLDEST_SAMPLE};
 use super::model::{Difference, State, View};
 use super::reading::{STATUS, TAG};
 use super::session::Server;
+use crate::workloads::effects::Verdicts;
 use crate::workloads::io::{CheckOrder, Failure, Judgement};
 
 /// A visit of the drill, with its latest view.
@@ -42,6 +44,7 @@ pub(super) struct Audit<'a> {
     unsynced_for: Option<Duration>,
     visits: Vec<Audited>,
     is_audited: bool,
+    effects: Verdicts,
     failures: BTreeMap<BuiltInCheck, Vec<Failure>>,
     /// The states for which a twin has been played: a new visit that stops there.
     twins: BTreeSet<State>,
@@ -76,6 +79,7 @@ impl<'a> Audit<'a> {
             unsynced_for,
             visits: visits.into_iter().map(unread).collect(),
             is_audited: false,
+            effects: Verdicts::default(),
             failures: BTreeMap::new(),
             twins: BTreeSet::new(),
             drifted: BTreeSet::new(),
@@ -95,6 +99,13 @@ impl<'a> Audit<'a> {
 
         if !std::mem::replace(&mut self.is_audited, true) {
             self.audit(order).await;
+        }
+        if order.check == BuiltInCheck::CountEffects {
+            self.effects = self.audit_effects(order).await;
+            return Judgement::Undecided;
+        }
+        if BuiltInCheck::OF_EFFECTS.contains(&order.check) {
+            return self.effects.of(order.check);
         }
         if order.check == BuiltInCheck::UserReturns {
             return self.await_returning_users(order).await;
