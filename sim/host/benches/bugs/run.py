@@ -195,6 +195,7 @@ def main() -> None:
     parser.add_argument("--libraries", action="store_true", help="the list is libraries.toml, not bugs.toml")
     parser.add_argument("--held-out", action="store_true", help="the list is held-out.toml, which also has libraries")
     parser.add_argument("--races", action="store_true", help="the list is races.toml, and only races are played")
+    parser.add_argument("--outside", action="store_true", help="the list is outside.toml, with clients of HTTP APIs")
     parser.add_argument("--built-in", action="store_true", help="use built-in.toml, which has no client or check")
     parser.add_argument("--ways", help=f"some of {','.join(WAYS)}; by default aimed, and for servers plain and fixed")
     parser.add_argument("--minutes", type=float, default=10, help="of CPU, after which a bug counts as missed")
@@ -204,13 +205,18 @@ def main() -> None:
     parser.add_argument("--jobs", type=int, default=os.cpu_count())
     parser.add_argument("--folder", type=lambda path: Path(path).resolve(), default=HERE / "../../../../target/bugs")
     options = parser.parse_intermixed_args()
-    options.libraries |= options.held_out or options.races
+    options.libraries |= options.held_out or options.races or options.outside
 
     ways = (options.ways or ("aimed" if options.libraries else "aimed,plain,fixed")).split(",")
     if unknown := set(ways) - set(WAYS):
         parser.error(f"there is no way called {unknown.pop()}")
 
-    lists = {"races.toml": options.races, "held-out.toml": options.held_out, "libraries.toml": options.libraries}
+    lists = {
+        "outside.toml": options.outside,
+        "races.toml": options.races,
+        "held-out.toml": options.held_out,
+        "libraries.toml": options.libraries,
+    }
     listing = HERE / next((name for name, is_chosen in lists.items() if is_chosen), "bugs.toml")
     files = {"file": "built-in.toml", "fixed_file": "built-in-fixed.toml"}
     if not options.built_in:

@@ -3,19 +3,17 @@
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::ops::Range;
 
-use firedrill::inspect::{ConnectionId, ForgottenBy};
 use firedrill::orchestrator::{Caller, Traffic};
-use firedrill::scenario::Operation;
 use firedrill_world::Instant;
 use rustix::io::Errno;
 
 use super::gateway::{Farewell, Gateway};
 use super::packet::{Body, Flag, Packet, Segment, is_for_many};
-use super::tap::{Message, Seen, Tap};
+use super::tap::{Seen, Tap};
 use super::tcp::Stream;
 use super::{Listener, Network, Protocol, Received, Socket, SocketId, Target};
 use crate::abi::{ANY, ERR, HUP, IN, OUT, RDHUP, require, when};
-use crate::observe::connections::{note_forgotten, note_state};
+use crate::observe::connections::note_state;
 
 /// `net.ipv4.ip_local_port_range`
 pub(super) const EPHEMERAL: Range<u16> = 32_768..61_000;
@@ -40,7 +38,7 @@ pub(super) struct Tcp {
     /// Whether `connect` has said that it is open.
     is_known_open: bool,
     /// Whether it has no file any more.
-    is_orphan: bool,
+    pub(super) is_orphan: bool,
     timer: Option<Instant>,
     pub(super) tap: Option<Tap>,
     pub(super) gateway: Option<Box<Gateway>>,
@@ -473,120 +471,6 @@ impl Network {
         self.streams.values().any(|id| self.is_lingering(*id))
     }
 
-    /// The open connections that leave this machine, each by its own end and the peer's.
-    pub(crate) fn connections(&self, port: Option<u16>) -> impl Iterator<Item = (SocketAddr, SocketAddr)> {
-        self.connections_where(port, Stream::is_open)
-    }
-
-    /// The same, and those that are open only for the peer so far.
-    pub(crate) fn resettable_connections(
-        &self,
-        port: Option<u16>,
-    ) -> impl Iterator<Item = (SocketAddr, SocketAddr)> {
-        self.connections_where(port, |stream| stream.is_open() || stream.is_syn_received())
-    }
-
-    fn connections_where(
-        &self,
-        port: Option<u16>,
-        counts: fn(&Stream) -> bool,
-    ) -> impl Iterator<Item = (SocketAddr, SocketAddr)> {
-        let is_open = move |id: SocketId| matches!(&self[id].protocol, Protocol::Tcp(Tcp { stream: Some(stream), .. }) if counts(stream));
-        let open = self.streams.iter().filter(move |(_, id)| is_open(**id)).map(|(ends, _)| *ends);
-        open.filter(move |(own, peer)| {
-            !self.hosts.is_own(peer.ip()) && port.is_none_or(|port| [own.port(), peer.port()].contains(&port))
-        })
-    }
-
-    /// Whether a segment continues what has arrived on a connection.
-    pub(crate) fn is_next_segment(&self, ends: (SocketAddr, SocketAddr), segment: &Segment) -> bool {
-        let protocol = self.streams.get(&ends).map(|id| &self[*id].protocol);
-        matches!(protocol, Some(Protocol::Tcp(Tcp { stream: Some(stream), .. })) if stream.expects(segment))
-    }
-
-    pub(crate) fn connection_id(&self, id: SocketId) -> Option<ConnectionId> {
-        let Protocol::Tcp(tcp) = &self.sockets.get(&id)?.protocol else { return None };
-        Some(ConnectionId { local: tcp.ends.local?, peer: tcp.ends.peer?, stream: tcp.stream.as_ref()?.id() })
-    }
-
-    /// The machine goes down, and its connections vanish.
-    pub(crate) fn note_power_off(&self) {
-        for &id in self.streams.values() {
-            let Some(connection) = self.connection_id(id) else { continue };
-            let is_closed = matches!(&self[id].protocol, Protocol::Tcp(tcp) if tcp.is_orphan);
-            note_forgotten(connection, if is_closed { ForgottenBy::Close } else { ForgottenBy::PowerLoss });
-        }
-    }
-
-    /// Resets one of the open connections, as a firewall would.
-    pub(crate) fn break_off(&mut self, ends: (SocketAddr, SocketAddr), tells_peer: bool) {
-        if let Some(connection) = self.connection_id(self.streams[&ends]).filter(|_| !tells_peer) {
-            note_forgotten(connection, ForgottenBy::Fault);
-        }
-
-        self.lose_held_message(ends);
-        self.change_stream(self.streams[&ends], |stream, now, out| {
-            // Otherwise the peer would soon send again what has arrived, and find out.
-            stream.say(out);
-            let reset = Segment::reset(stream.id());
-            stream.receive(now, &reset, out);
-            out.extend(tells_peer.then_some(reset));
-        });
-    }
-
-    /// A connection that breaks at a breakpoint takes its request or reply with it.
-    fn lose_held_message(&mut self, ends: (SocketAddr, SocketAddr)) {
-        let id = self.streams[&ends];
-        let is_its_own =
-            |stream: &Stream, held: &Message| held.connection.0 == stream.id() && held.port == ends.0.port();
-
-        let Some(held) = self.held_message.clone() else { return };
-        let Some(stream) = self.tcp(id).stream.as_mut().filter(|stream| is_its_own(stream, &held)) else {
-            return;
-        };
-        if held.operation == Operation::Request {
-            let _discarded = stream.read(&mut vec![0; stream.unread()], false, &mut Vec::new());
-            self.withhold_request(id);
-        } else {
-            self.outgoing.retain(|packet| (packet.from, packet.to) != ends);
-        }
-    }
-
-    /// `/proc/net/tcp` or `/proc/net/tcp6`.
-    pub(crate) fn list_tcp(&self, domain: i32) -> String {
-        let hex = |address: SocketAddr| {
-            let bytes = match address.ip() {
-                IpAddr::V4(ip) if domain == libc::AF_INET => ip.octets().to_vec(),
-                IpAddr::V4(ip) => ip.to_ipv6_mapped().octets().to_vec(),
-                IpAddr::V6(ip) => ip.octets().to_vec(),
-            };
-            let digits = bytes.chunks(4).flat_map(|word| word.iter().rev()).map(|byte| format!("{byte:02X}"));
-            format!("{}:{:04X}", digits.collect::<String>(), address.port())
-        };
-        let row = |id: &SocketId| {
-            let socket = &self[*id];
-            let Protocol::Tcp(tcp) = &socket.protocol else { return None };
-            let stream = tcp.stream.as_ref().filter(|stream| !stream.is_over());
-            // LISTEN, SYN_SENT, ESTABLISHED, FIN_WAIT2, CLOSE_WAIT and LAST_ACK
-            let state = match stream.map(|stream| (stream.is_open(), stream.is_shut(), stream.has_ended())) {
-                None => tcp.listener.as_ref().map(|_| 0x0a)?,
-                Some((false, ..)) => 0x02,
-                Some((_, false, false)) => 0x01,
-                Some((_, true, false)) => 0x05,
-                Some((_, false, true)) => 0x08,
-                Some((_, true, true)) => 0x09,
-            };
-            let (local, peer) = (hex(tcp.ends.local?), hex(tcp.ends.peer.unwrap_or_else(|| socket.any(0))));
-            let queues = format!("{:08X}:{:08X}", self.unsent(*id), self.unread(*id));
-            (socket.domain == domain)
-                .then(|| format!("{local} {peer} {state:02X} {queues} 00:00000000 00000000 0 0 {} 1", id.0))
-        };
-        let rows =
-            self.sockets.keys().filter_map(row).enumerate().map(|(slot, row)| format!("{slot:4}: {row}\n"));
-        let head = "  sl  local_address rem_address   st tx_queue rx_queue tr tm->when retrnsmt   uid  timeout inode\n";
-        rows.fold(head.to_owned(), |text, row| text + &row)
-    }
-
     pub(super) fn deliver_segment(&mut self, packet: &Packet, segment: &Segment) {
         let asks = segment.flag == Flag::Open && segment.has.is_none();
         if let Some(id) = self.streams.get(&(packet.to, packet.from)).copied() {
@@ -641,7 +525,11 @@ impl Network {
     }
 
     /// Does something with a stream that its program may want to know of.
-    fn change_stream(&mut self, id: SocketId, action: impl FnOnce(&mut Stream, Instant, &mut Vec<Segment>)) {
+    pub(super) fn change_stream(
+        &mut self,
+        id: SocketId,
+        action: impl FnOnce(&mut Stream, Instant, &mut Vec<Segment>),
+    ) {
         let events = self.with_stream(id, |stream, now, out| {
             let state = |stream: &Stream| {
                 (stream.has_ended(), stream.has_failed(), stream.is_open(), stream.is_delivered())

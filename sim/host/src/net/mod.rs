@@ -6,6 +6,7 @@
 mod address;
 pub(crate) mod arrivals;
 pub(crate) mod calls;
+mod connections;
 pub(crate) mod dns;
 pub(crate) mod error_replies;
 mod gateway;

@@ -1,5 +1,6 @@
 //! Acts across the nodes of a run: by [instructions](Instruction) to them, on their [reports](NodeReport).
 
+mod assertions;
 mod backoff;
 mod blind_spots;
 mod built_in;
@@ -17,8 +18,7 @@ use std::sync::Arc;
 
 use firedrill::clients::{parse_reply, request_line};
 use firedrill::orchestrator::{
-    Assertion, ClientCall, Ending, Forked, Fragment, InjectedFault, NodeReport, Observation, Orchestrator,
-    Phase, Task,
+    ClientCall, Ending, Forked, Fragment, InjectedFault, NodeReport, Observation, Orchestrator, Phase, Task,
 };
 use firedrill::record::BrokenRule;
 use firedrill::scenario::stack::{ASSERTION, COMMAND, Role, SETUP, Section, Stack};
@@ -212,23 +212,6 @@ impl Orchestration {
         self.violation(InvariantRow { demands, ..row }, host, fact)
     }
 
-    fn miss_fragment(&mut self, host: HostIx, fragment: &Fragment, is_interrupted: bool) {
-        let why = format!("{} wrote only the start of an assertion: {}", self.names[host.0], fragment.quoted);
-
-        self.observations.push(if is_interrupted && !fragment.suggests_failure {
-            Observation::Prevented(ASSERTION.name, why, Cause::KilledWriter)
-        } else {
-            Observation::Missed(ASSERTION.name, format!("{why}; write each record at once, and flush it"))
-        });
-    }
-
-    /// The run is over, so no record will be finished any more.
-    fn miss_unfinished_assertions(&mut self) {
-        for (host, fragments) in std::mem::take(&mut self.fragments) {
-            fragments.iter().for_each(|fragment| self.miss_fragment(host, fragment, false));
-        }
-    }
-
     fn hear(&mut self, host: HostIx, report: NodeReport, sim: &mut Sim) {
         let name = &self.names[host.0];
         match report {
@@ -314,27 +297,6 @@ impl Orchestration {
                 id.into_iter().for_each(|id| self.reply(id, Reply::Unknown, &how, sim));
             }
         }
-    }
-
-    fn hear_assertion(
-        &mut self,
-        host: HostIx,
-        Assertion { name, holds, required, is_sometimes, circumstances }: Assertion,
-    ) {
-        if holds == Some(false) {
-            let fact = format!("fails this assertion{circumstances}");
-            self.observations.push(Observation::Broken(self.violation_of(ASSERTION, &name, host, &fact)));
-        }
-        self.observations.extend(holds.map(|_| Observation::Checked(ASSERTION.name)));
-
-        // A check or an `always` that holds must not count for a `sometimes` with the same message.
-        let is_usual = *self.assertions.entry(name.clone()).or_insert(is_sometimes) == is_sometimes;
-        let name = match is_sometimes {
-            _ if is_usual && self.stack.checks.iter().all(|check| check.name != name) => name,
-            true => format!("{name} (sometimes)"),
-            false => format!("{name} (always)"),
-        };
-        self.observations.push(Observation::Property { name, holds, required });
     }
 
     fn hear_end(&mut self, host: HostIx, task: Task, ending: &Ending, sim: &mut Sim) {

@@ -9,9 +9,12 @@ use crate::model::scenario::{Action, Value, VerbId};
 
 mod concurrency;
 mod rank;
+mod values;
 
 pub(super) use self::concurrency::{CONCURRENCY, Pairing};
 pub(super) use self::rank::rank_when_aged;
+pub(super) use self::values::{UNTIL_OVERTAKEN, clock_step_us, error_reply};
+use self::values::{mostly_until_overtaken, sometimes_only_a_worker};
 
 /// One kind of trouble, which a drill causes several times.
 pub(super) struct Situation {
@@ -215,8 +218,6 @@ impl Course {
 }
 
 pub(crate) const POWER_LOSS: &str = "power loss";
-/// The key that ends the delay of a task early.
-pub(super) const UNTIL_OVERTAKEN: &str = "until_overtaken";
 const POWER_LOSS_WHEN_AGED: &str = "power loss when aged";
 
 const USUAL: Situation = Situation {
@@ -604,33 +605,4 @@ pub(super) const SITUATIONS: &[Situation] = &[
 pub(crate) fn describe_situation(name: &str) -> Option<&'static str> {
     let mut all = SITUATIONS.iter().chain(CONCURRENCY);
     all.find(|situation| situation.name == name).map(|situation| situation.about)
-}
-
-/// From minutes, as after a late NTP correction, to a day.
-pub(super) fn clock_step_us(draw: &mut Draw<'_>) -> i64 {
-    draw.one_of(&[2, 10, 60, 24 * 60]) * 60_000_000
-}
-
-/// Only 500 leaves open whether the request has taken effect. A single error tests the retry, and a series what follows the last one.
-pub(super) fn error_reply(action: Action, is_after_effect: bool, draw: &mut Draw<'_>) -> Action {
-    let mut action = if is_after_effect {
-        action.with("status", Value::Count(500)).with("after_effect", Value::Truth(true))
-    } else {
-        action.with("status", Value::Count(draw.one_of(&[503, 429, 500])))
-    };
-
-    if draw.one_in(3).is_some() {
-        action = action.with("times", Value::Count(1));
-    }
-    action
-}
-
-/// Most races need another task to pass, which may take as long as the timeout of a client.
-fn mostly_until_overtaken(delay: Action, draw: &mut Draw<'_>) -> Action {
-    if draw.one_in(4).is_some() { delay } else { delay.with(UNTIL_OVERTAKEN, Value::Truth(true)) }
-}
-
-/// The OOM killer often takes one worker, and leaves its parent running.
-fn sometimes_only_a_worker(crash: Action, draw: &mut Draw<'_>) -> Action {
-    crash.with_some("worker", draw.one_in(4).map(|()| Value::Truth(true)))
 }

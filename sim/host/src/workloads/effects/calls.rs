@@ -6,7 +6,6 @@ use std::sync::Arc;
 use firedrill_world::Instant;
 
 use super::{Callee, Link, Marks};
-use crate::protocols::http_route;
 use crate::workloads::http::Request;
 use crate::workloads::outside::fields::Fields;
 
@@ -128,7 +127,7 @@ pub(super) fn occurrences(calls: &[Call], callees: &[Callee]) -> Vec<Occurrence>
 
         let values: Vec<&str> = fields.0.iter().map(|field| field.text.as_str()).collect();
         let text = values.join("\n").to_lowercase();
-        let kind = http_route(&request.method, &request.target);
+        let kind = fields.kind(request);
         let occurrence = Occurrence { callee, kind, call: call.clone(), fields, text };
 
         match all.get_mut(position) {

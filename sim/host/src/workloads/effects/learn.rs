@@ -68,18 +68,30 @@ impl Effects {
         let ignored = (0..self.callees.len()).filter(|callee| !is_judged(callee));
         io.mailbox().journal.ignored = ignored.map(|callee| self.callees[callee].name.clone()).collect();
 
+        if !lessons.is_empty() {
+            io.notify(Notice::LearnedEffects(lessons));
+        }
+    }
+
+    /// Withdraws the checks that nothing could fail. `is_shown` says whether the client can find out that a step has not happened.
+    pub(in crate::workloads) fn withdraw_checks(&self, io: &Io, is_shown: impl Fn(usize) -> bool) {
         if self.all.is_empty() {
             io.notify(Notice::CannotJudge(BuiltInCheck::CountEffects));
         }
+
         for check in BuiltInCheck::OF_EFFECTS {
-            let is_demanded =
-                |effect: &Effect| self.callees[effect.callee].delivery.is_some_and(|it| it.demands(check));
-            if !self.all.iter().any(is_demanded) {
+            let mut demanded = self
+                .all
+                .iter()
+                .filter(|effect| self.callees[effect.callee].delivery.is_some_and(|it| it.demands(check)));
+
+            // The id of a write that has not happened is never known.
+            let may_be_orphaned = |effect: &Effect| {
+                !matches!(effect.link, Link::Value { .. }) && effect.counts.keys().any(|step| is_shown(*step))
+            };
+            if !demanded.any(|effect| check != BuiltInCheck::NoOrphanedEffect || may_be_orphaned(effect)) {
                 io.notify(Notice::CannotJudge(check));
             }
-        }
-        if !lessons.is_empty() {
-            io.notify(Notice::LearnedEffects(lessons));
         }
     }
 
@@ -158,7 +170,15 @@ fn best_effect(calls: &[Occurrence], writes: &[Write], experiment: &Experiment) 
     }
 
     let (link, counts) = best?;
-    Some(Effect { callee: calls[0].callee, kind: calls[0].kind.clone(), link, counts, is_in_background })
+    let has_body = calls.iter().all(|it| !it.call.request.body.is_empty());
+    Some(Effect {
+        callee: calls[0].callee,
+        kind: calls[0].kind.clone(),
+        link,
+        counts,
+        is_in_background,
+        has_body,
+    })
 }
 
 /// Each field of these calls that has had a value of a sample, unless two samples share that value.

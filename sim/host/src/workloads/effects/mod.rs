@@ -128,6 +128,8 @@ struct Effect {
     counts: BTreeMap<usize, usize>,
     /// Whether it may come after the answer to its write even without faults.
     is_in_background: bool,
+    /// Whether each of its calls has had a body.
+    has_body: bool,
 }
 
 /// What a client has learned about the effects of its writes.

@@ -118,10 +118,12 @@ impl Effects {
 
         let (what, fact) = if violation.check == BuiltInCheck::NoLostEffect {
             let waited = time(Duration::from_secs(waited.as_secs()));
+            let is_truncated = violation.calls.iter().any(|call| call.outcome == CallOutcome::Done);
+            let how = if is_truncated { " with its whole body" } else { "" };
             (
                 "lost",
                 format!(
-                    "finds an outside effect lost: {name} has not taken effect {waited} after the recovery"
+                    "finds an outside effect lost: {name} has not taken effect{how} {waited} after the recovery"
                 ),
             )
         } else if violation.check == BuiltInCheck::NoOrphanedEffect {

@@ -157,10 +157,40 @@ impl Group<'_> {
         Some(self.violation(check, culprit, culprit.calls.iter().copied().chain([occurrence])))
     }
 
+    /// Whether a call has only the rest of its body, as when a client sends a stream again that it has already read.
+    fn is_truncated(&self, position: usize) -> bool {
+        let request = &self.occurrences[position].call.request;
+        let is_longer_attempt = |earlier: &usize| {
+            let earlier = &self.occurrences[*earlier].call.request;
+            earlier.target == request.target
+                && earlier.body.len() > request.body.len()
+                && earlier.body.ends_with(&request.body)
+        };
+
+        let mut earlier = self.calls.iter().take_while(|earlier| **earlier < position);
+        self.effect.has_body
+            && (request.body.is_empty()
+                || self.effect.link != Link::InFlight && earlier.any(is_longer_attempt))
+    }
+
+    /// Whether a call may have left its whole content with the service. What a `PUT` leaves is the content of the last one to its target.
+    fn may_have_delivered(&self, position: usize) -> bool {
+        let occurrence = &self.occurrences[position];
+        let replaces = |later: &usize| {
+            let later = &self.occurrences[*later].call;
+            later.request.method == "PUT"
+                && later.request.target == occurrence.call.request.target
+                && later.outcome == CallOutcome::Done
+        };
+        let last = self.calls.iter().copied().rfind(replaces).filter(|last| *last > position);
+
+        occurrence.may_have_happened() && !self.is_truncated(last.unwrap_or(position))
+    }
+
     /// Any call that may have taken effect is good enough for a write. Returns the writes that still lack one.
     fn lacking(&self) -> Vec<Cause> {
         let mut causes = self.causes.clone();
-        for &occurrence in self.calls.iter().filter(|it| self.occurrences[**it].may_have_happened()) {
+        for &occurrence in self.calls.iter().filter(|it| self.may_have_delivered(**it)) {
             assign(&mut causes, occurrence, self.occurrences[occurrence].call.at);
         }
 
@@ -172,7 +202,7 @@ impl Group<'_> {
         let is_attempt = |position: &usize| {
             let occurrence = &self.occurrences[*position];
             let is_own = self.effect.link != Link::InFlight || cause.write.is_in_flight(occurrence.call.at);
-            is_own && occurrence.call.at >= cause.write.sent_at && !occurrence.may_have_happened()
+            is_own && occurrence.call.at >= cause.write.sent_at && !self.may_have_delivered(*position)
         };
         self.violation(BuiltInCheck::NoLostEffect, cause, self.calls.iter().copied().filter(is_attempt))
     }

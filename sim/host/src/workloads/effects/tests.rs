@@ -159,6 +159,32 @@ fn calls_with_one_key_count_once_and_an_unknown_outcome_counts_either_way() {
 }
 
 #[test]
+fn a_retry_that_has_lost_its_body_delivers_nothing() {
+    let upload = |drill: &mut Drill, unit: u64, outcome, skipped: usize| {
+        drill.call(unit, outcome).edit(|request, _| {
+            request.method = "PUT".to_owned();
+            request.target = format!("/files/{}", marks(unit).name);
+            request.body = b"the report"[skipped..].to_vec();
+        });
+    };
+    let mut drill = Drill::learned_with(NAMED, |drill| {
+        drill.journal.calls.clear();
+        (1..=SAMPLES).for_each(|unit| upload(drill, unit, Done, 0));
+    });
+
+    for (unit, first, skipped) in
+        [(10, NotDelivered, 0), (11, NotDelivered, 10), (12, NotDelivered, 4), (13, Done, 10)]
+    {
+        upload(drill.write(unit, Acknowledged), unit, first, 0);
+        upload(&mut drill, unit, Done, skipped);
+    }
+
+    let lost: Vec<u64> =
+        drill.violations().into_iter().filter(|it| it.0 == NoLostEffect).map(|it| it.1).collect();
+    assert_eq!(lost, [11, 12, 13]);
+}
+
+#[test]
 fn a_call_without_a_tie_is_not_judged() {
     let untied = Drill::learned(Shop { delay_ms: IN_BACKGROUND_MS, ..ANONYMOUS });
     let irregular = Drill::learned_with(NAMED, |drill| _ = drill.call(2, Done));

@@ -49,6 +49,7 @@ impl Jobs {
             ledger.iter().map(|job| Sample { unit: job.id, marks: marks(job), writes: 1 }).collect();
         effects
             .learn(io, &Experiment { steps: vec![(STEP, "a job".to_owned())], samples, began_at, reading });
+        effects.withdraw_checks(io, |_| !self.keys.may_lose);
         Ok(effects)
     }
 

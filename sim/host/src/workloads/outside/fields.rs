@@ -3,10 +3,14 @@
 use percent_encoding::percent_decode_str;
 use serde_json::Value;
 
+use crate::protocols::http_route;
 use crate::workloads::http::{Request, gunzip};
 
 /// Names of idempotency keys without that word: those of PayPal, of most of AWS, and of SQS.
 const OTHER_KEY_NAMES: [&str; 3] = ["paypal-request-id", "clienttoken", "messagededuplicationid"];
+
+/// The fields by which the protocols of AWS tell operations apart that all have one path.
+const OPERATION_FIELDS: [&str; 2] = ["X-Amz-Target", "Action"];
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Field {
@@ -89,6 +93,19 @@ impl Fields {
 
     pub(crate) fn get(&self, name: &str) -> Option<&Field> {
         self.0.iter().find(|field| field.name.eq_ignore_ascii_case(name))
+    }
+
+    /// The route of their request without its ids, such as `POST /v1/charges/*/capture` or `POST /?Action=SendMessage`.
+    pub(crate) fn kind(&self, request: &Request) -> String {
+        let route = http_route(&request.method, &request.target);
+        let is_name =
+            |text: &str| text.chars().all(|char| char.is_ascii_alphanumeric() || "._".contains(char));
+        let mut operations = self.0.iter().filter(|field| OPERATION_FIELDS.contains(&field.name.as_str()));
+
+        match operations.find(|field| is_name(&field.text)) {
+            Some(Field { name, text, .. }) if !route.ends_with('*') => format!("{route}?{name}={text}"),
+            _ => route,
+        }
     }
 
     /// The value of the field `own_name` if the file names one, and otherwise of one with a usual name.

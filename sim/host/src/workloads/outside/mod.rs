@@ -24,7 +24,6 @@ use self::reader::Reader;
 pub(crate) use self::routes::{Pattern, Routes};
 use self::template::Fresh;
 use super::http::{Headers, Request, Response};
-use crate::protocols::http_route;
 
 /// The largest body of a request. An object store takes more, and needs a real server.
 const BODY_BYTES_MAX: usize = 16 << 20;
@@ -94,11 +93,11 @@ impl Conversation {
 impl Service<'_> {
     fn answer(&mut self, request: &Request) -> Response {
         let mut fields = Fields::of(request);
-        let kind = http_route(&request.method, &request.target);
+        let kind = fields.kind(request);
 
         let Some(route) = self.routes.find(request, &mut fields) else {
             let message = format!("the stand-in has no answer for {kind}");
-            self.troubles.push(OutsideTrouble::NoRoute { route: routes::suggest(&kind, &fields), kind });
+            self.troubles.push(OutsideTrouble::NoRoute { route: routes::suggest(&kind), kind });
             return Response::error(404, &message);
         };
 

@@ -96,7 +96,8 @@ impl Reader {
         let is_complete = self.head.read_line(input).map_err(|_| Unreadable::HeadTooLarge)?;
 
         // A client of another protocol may never send an empty line.
-        if !is_complete && !(is_first_line && self.head.bytes().ends_with(b"\n")) {
+        let has_request_line = is_first_line && self.head.bytes().ends_with(b"\n");
+        if !is_complete && !has_request_line {
             return Ok(());
         }
 

@@ -7,9 +7,6 @@ use super::fields::{Fields, decode};
 use super::template::Template;
 use crate::workloads::http::Request;
 
-/// The fields by which the protocols of AWS tell operations apart that all have one path.
-const OPERATION_FIELDS: [&str; 2] = ["X-Amz-Target", "Action"];
-
 /// Requests such as `POST /v1/customers/{customer}/cards?type=visa`, or all of them for `*`.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Pattern {
@@ -173,17 +170,7 @@ impl Routes {
     }
 }
 
-/// A route that would match a request of this kind.
-pub(super) fn suggest(kind: &str, fields: &Fields) -> String {
-    let is_operation =
-        |text: &str| text.chars().all(|char| char.is_ascii_alphanumeric() || "._".contains(char));
-    let mut operations = OPERATION_FIELDS.iter().filter_map(|name| Some((name, &fields.get(name)?.text)));
-
-    match operations.find(|(_, text)| is_operation(text)) {
-        Some((name, operation)) if kind.ends_with('/') => format!("{kind}?{name}={operation}"),
-        // The answer to a request for one object has that object's id.
-        _ => {
-            kind.strip_suffix('*').map_or_else(|| kind.to_owned(), |collection| format!("{collection}{{id}}"))
-        }
-    }
+/// A route that would match a request of this kind. The answer to a request for one object has that object's id.
+pub(super) fn suggest(kind: &str) -> String {
+    kind.strip_suffix('*').map_or_else(|| kind.to_owned(), |collection| format!("{collection}{{id}}"))
 }

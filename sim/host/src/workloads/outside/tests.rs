@@ -118,7 +118,7 @@ fn a_missing_route_or_field_is_reported() {
         harness.troubles,
         [
             no_route("DELETE /v1/charges/*", "DELETE /v1/charges/{id}"),
-            no_route("POST /", "POST /?Action=List"),
+            no_route("POST /?Action=List", "POST /?Action=List"),
             no_field
         ]
     );

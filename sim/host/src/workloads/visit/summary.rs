@@ -90,6 +90,10 @@ pub(super) fn report(io: &Io, recording: &Recording, lesson: &Lesson) {
         }
     }
 
+    let is_shown =
+        |step| lesson.accounts.iter().any(|account| account.request == step && !account.shown_by.is_empty());
+    lesson.effects.withdraw_checks(io, is_shown);
+
     let mut known_names = BTreeSet::new();
     io.notify(Notice::Learned(Learned {
         requests: (0..plan.requests.len())

@@ -4,7 +4,6 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use super::Section;
-use super::outside::{self, DELIVERY, IDEMPOTENCY_KEY, NO_EFFECT, OUTSIDE};
 use crate::model::file::{Form, Key, Kind, key, need};
 use crate::model::scenario::TOP;
 
@@ -29,6 +28,45 @@ pub(super) const FAULTS: Key = key(
      individual verbs. [\"-clock\"] means all except clock faults [default: all for a service; none for a \
      client or the driver; for a role, those that its hosts allow].",
 );
+
+/// The name of the section for outside services, and of the warnings about them.
+pub const OUTSIDE: &str = "outside";
+
+pub(super) const DELIVERIES: [&str; 4] = ["exactly-once", "at-least-once", "at-most-once", "best-effort"];
+
+pub(super) const DELIVERY: Key = key(
+    "delivery",
+    Kind::choice(&DELIVERIES),
+    "How often the HTTP calls that a write causes have to take effect here. Without it, lost, repeated and orphaned effects are only reported.",
+);
+pub(super) const NO_EFFECT: Key = key(
+    "no_effect",
+    Kind::TEXTS,
+    "Routes whose calls may be lost or repeated although they are no GET, such as \"POST /oauth/token\".",
+);
+pub(super) const IDEMPOTENCY_KEY: Key = key(
+    "idempotency_key",
+    Kind::TEXT,
+    "The header or field by which the service deduplicates calls [default: one with a usual name, such as Idempotency-Key].",
+);
+
+pub(super) const HOST: Key =
+    need("host", Kind::TEXTS, "The host name that the application calls, or a list of such names.");
+pub(super) const ANSWER: Key = key(
+    "answer",
+    Kind::new(Form::Config, "a table", "routes and their answers"),
+    "The answers of the stand-in by route, as in answer.\"POST /v1/charges\" = '{\"id\": \"ch_{id}\"}'. An answer is a body, or a \
+     table of `status`, `body` and `headers`.",
+);
+
+pub(super) const KEYS_OF_ANSWER: &[Key] = &[
+    key("status", Kind::count(200, 599), "The status [default: 200]."),
+    key("body", Kind::TEXT, "The body [default: none]."),
+    key("headers", Kind::CONFIG, "Further header fields."),
+];
+
+/// The keys of an outside service without a `program`. With one, it also takes those of a service.
+pub(super) const STAND_IN: &[Key] = &[HOST, ANSWER, DELIVERY, NO_EFFECT, IDEMPOTENCY_KEY, FAULTS];
 
 const SERVICE: &[Key] = &[
     REPLICAS,
@@ -159,7 +197,7 @@ pub(crate) const STACK_TOP: &[Key] = &[
     ),
     key(
         OUTSIDE,
-        named(&Kind::table(outside::KEYS)),
+        named(&Kind::table(STAND_IN)),
         "Services on the internet that the stack calls, with or without TLS. Each is a stand-in, or a real server if it has a `program`.",
     ),
     key(

@@ -24,11 +24,11 @@ pub use self::built_in::{
 pub(crate) use self::defaults::list_ready_made;
 pub use self::faults::{FaultVerb, Faults};
 #[doc(hidden)]
-pub use self::keys::START_WITHIN;
+pub use self::keys::{OUTSIDE, START_WITHIN};
 pub(crate) use self::keys::{TOP_OF_PROGRAMS, WORKLOADS};
 pub(crate) use self::nodes::{Surroundings, refuse_misplaced_setup};
 #[doc(hidden)]
-pub use self::outside::{Answer, Delivery, EffectKeys, OUTSIDE, Outside};
+pub use self::outside::{Answer, Delivery, EffectKeys, Outside};
 pub(crate) use self::procedures::KEYS_OF_PROCEDURE;
 pub(crate) use self::read::{read, sections};
 pub(super) use self::write::{source, write_sections};

@@ -5,13 +5,9 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{BuiltInCheck, Section, Service, Stack, Unparsed, keys};
-use crate::model::file::{
-    Entry, Fields, Form, Key, Kind, Problems, Table, Value, entry_table, key, need, text, texts,
-};
-
-/// The name of the section, and of the warnings about it.
-pub const OUTSIDE: &str = "outside";
+use super::keys::{ANSWER, DELIVERIES, DELIVERY, HOST, IDEMPOTENCY_KEY, KEYS_OF_ANSWER, NO_EFFECT, STAND_IN};
+use super::{BuiltInCheck, Section, Service, Stack, Unparsed};
+use crate::model::file::{Entry, Fields, Kind, Problems, Table, Value, entry_table, text, texts};
 
 /// The keys that every outside service gets. A provider does not lose its data, so it gets no crash and no power loss.
 const DEFAULTS: &str = r#"
@@ -20,42 +16,6 @@ const DEFAULTS: &str = r#"
 "#;
 /// The program of a stand-in's host. It is there for the faults of a process.
 const IDLE_PROGRAM: &str = "program = 'sleep infinity'";
-
-const DELIVERIES: [&str; 4] = ["exactly-once", "at-least-once", "at-most-once", "best-effort"];
-
-pub(super) const DELIVERY: Key = key(
-    "delivery",
-    Kind::choice(&DELIVERIES),
-    "How often the HTTP calls that a write causes have to take effect here. Without it, lost, repeated and orphaned effects are only reported.",
-);
-pub(super) const NO_EFFECT: Key = key(
-    "no_effect",
-    Kind::TEXTS,
-    "Routes whose calls may be lost or repeated although they are no GET, such as \"POST /oauth/token\".",
-);
-pub(super) const IDEMPOTENCY_KEY: Key = key(
-    "idempotency_key",
-    Kind::TEXT,
-    "The header or field by which the service deduplicates calls [default: one with a usual name, such as Idempotency-Key].",
-);
-
-const HOST: Key =
-    need("host", Kind::TEXTS, "The host name that the application calls, or a list of such names.");
-const ANSWER: Key = key(
-    "answer",
-    Kind::new(Form::Config, "a table", "routes and their answers"),
-    "The answers of the stand-in by route, as in answer.\"POST /v1/charges\" = '{\"id\": \"ch_{id}\"}'. An answer is a body, or a \
-     table of `status`, `body` and `headers`.",
-);
-
-const KEYS_OF_ANSWER: &[Key] = &[
-    key("status", Kind::count(200, 599), "The status [default: 200]."),
-    key("body", Kind::TEXT, "The body [default: none]."),
-    key("headers", Kind::CONFIG, "Further header fields."),
-];
-
-/// The keys of a section without a `program`. With one, it also takes those of a service.
-pub(super) const KEYS: &[Key] = &[HOST, ANSWER, DELIVERY, NO_EFFECT, IDEMPOTENCY_KEY, keys::FAULTS];
 
 /// What the application promises about the calls that its writes cause.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -185,7 +145,7 @@ impl Stack {
         let mut own = section.clone();
         own.entries.retain(|entry| !is_real || OWN_KEYS.contains(&entry.key.as_str()));
         let fields =
-            Fields::open(&own, KEYS, "an outside service without a `program`", entry.key_span, problems);
+            Fields::open(&own, STAND_IN, "an outside service without a `program`", entry.key_span, problems);
 
         if let Some(answer) = fields.entry(ANSWER.name).filter(|_| is_real) {
             problems
@@ -203,7 +163,7 @@ impl Stack {
         let mut table = section.clone();
         table.entries.retain(|entry| {
             !OWN_KEYS.contains(&entry.key.as_str())
-                && (is_real || KEYS.iter().any(|key| key.name == entry.key))
+                && (is_real || STAND_IN.iter().any(|key| key.name == entry.key))
         });
         for defaults in [DEFAULTS, if is_real { "" } else { IDLE_PROGRAM }, super::defaults::DEPENDENCY] {
             super::defaults::lay_under(&mut table, defaults, entry.key_span);
