@@ -1,7 +1,7 @@
 # The node `firedrilld`, configured by FIREDRILL_SECTION__KEY or by a firedrill.toml in its volume.
 #
 #   podman build -f deploy/firedrilld.Containerfile -t firedrilld .
-FROM docker.io/library/rust:1.95-slim-bookworm AS build
+FROM docker.io/library/rust:1.100-slim-bookworm AS build
 WORKDIR /src
 COPY . .
 RUN cargo build --profile dist --locked --package firedrill-daemon

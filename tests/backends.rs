@@ -1,7 +1,6 @@
 //! Every command and every format, on a drill of our cluster, of a state machine and of a program.
 //!
 //! The three drills tell one story: a node loses power, which the file forbids.
-#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
 use std::fs;
 use std::path::{Path, PathBuf};

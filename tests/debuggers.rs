@@ -1,6 +1,5 @@
 //! What `look` writes, in the real gdb and the real tshark. `.ci/servers` installs them, and PostgreSQL.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
-#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
 use std::process::Command;
 

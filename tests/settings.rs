@@ -1,7 +1,6 @@
 //! Every flag of `run` and `fuzz`, and every top-level key, on every back end: it has its effect, or it is reported.
 //!
 //! `sim/turmoil/tests/settings.rs` and `sim/host/tests/proof.rs` cover the drills inside a `#[test]`.
-#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
 use std::fs;
 

@@ -1,6 +1,5 @@
 //! A drill of programs does not depend on where and how the command is called. What it does depend on, a finding records.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
-#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
 use std::fs;
 use std::path::{Path, PathBuf};

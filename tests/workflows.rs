@@ -1,6 +1,5 @@
 //! The workflows that `init` writes, run step by step as GitHub would run them. `.ci/workflows` checks them with actionlint.
 #![cfg(unix)]
-#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -29,6 +29,10 @@ jobs:
         run: |
           rustup toolchain install stable --profile minimal --component clippy,rustfmt
           rustup default stable
+      # For eslint.
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       - uses: actions/cache@v5
         with:
           path: |
@@ -75,6 +79,10 @@ jobs:
           # The checkout belongs to the runner's user, and the job runs as root.
           git config --global --add safe.directory '*'
           .ci/install python3 python3-pip
+      # For the applications that are written in JavaScript.
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 26
       # For the servers that come from conda-forge.
       - uses: mamba-org/setup-micromamba@v3
       - name: Every third part
@@ -107,8 +115,8 @@ jobs:
           persist-credentials: false
       - name: The oldest Rust that builds it
         run: |
-          rustup toolchain install 1.95 --profile minimal
-          cargo +1.95 check --workspace --locked
+          rustup toolchain install 1.100 --profile minimal
+          cargo +1.100 check --workspace --locked
 
   # Drills of turmoil tests need no Linux and no x86.
   turmoil:

@@ -66,7 +66,7 @@ impl Memory {
     /// Counts a body, unless the budget is used up. Its own size does not matter, so that even the largest one gets its turn.
     pub(crate) fn try_charge(&self, bytes: usize, purpose: Purpose) -> Option<Charge> {
         let add = |used: usize| (used < purpose.bytes_max()).then_some(used + bytes);
-        self.0.fetch_update(Ordering::Relaxed, Ordering::Relaxed, add).ok()?;
+        self.0.try_update(Ordering::Relaxed, Ordering::Relaxed, add).ok()?;
         Some(Charge { used: Arc::clone(&self.0), bytes })
     }
 

@@ -36,7 +36,7 @@ where
     M: Machine<Message: Serialize + DeserializeOwned, Record: Serialize + DeserializeOwned>,
 {
     fn encode_message(&self, message: &M::Message) -> Result<Vec<u8>, CodecError> {
-        Ok(postcard::to_allocvec(message)?)
+        Ok(postcard::to_vec(message)?)
     }
 
     fn decode_message(&self, bytes: &[u8]) -> Result<M::Message, CodecError> {
@@ -44,7 +44,7 @@ where
     }
 
     fn encode_record(&self, record: &M::Record) -> Result<Vec<u8>, CodecError> {
-        Ok(postcard::to_allocvec(record)?)
+        Ok(postcard::to_vec(record)?)
     }
 
     fn decode_record(&self, bytes: &[u8]) -> Result<M::Record, CodecError> {

@@ -110,7 +110,7 @@ impl Inbound {
     {
         let mut readers = JoinSet::new();
 
-        for number in 0.. {
+        for number in 0..u64::MAX {
             let accepted = listener.accept().await;
             while let Some(ended) = readers.try_join_next() {
                 ended.unwrap_or_else(resume_panic);

@@ -3,7 +3,6 @@
 //! Names and types are those of the output. A field that `json.txt` does not describe fails the test, as does a description of a
 //! field that is gone.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
-#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

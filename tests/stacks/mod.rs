@@ -1,6 +1,5 @@
 //! Stacks through the command. Their services are shell lines, so that the tests are quick; `examples` has real servers.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
-#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
 mod accept;
 mod aiming;

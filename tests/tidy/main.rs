@@ -28,6 +28,7 @@ const EXCEPTIONS: &[(&str, &str, &str)] = &[
     ("hash maps", "sim/examples/registers/protocol.rs", "runs under `isolate!`"),
     ("hash maps", "sim/turmoil/tests/isolated/digests.rs", "runs under `isolate!`"),
     ("inherited keys", "examples/service/Cargo.toml", "is copied out of the workspace"),
+    ("inherited keys", ".cargo/features/Cargo.toml", "has no code, and uses none of its dependencies"),
     ("hash maps", "clippy.toml", "forbids them"),
     ("leftovers", "tests/tidy/main.rs", "names what it forbids"),
     ("citations", "tests/tidy/pages.rs", "names what it looks for"),

@@ -2,7 +2,6 @@
 //!
 //! The verdicts come from [`Conclusion`] and the formats from the command, so a new one fails here until it has its rows or its reader.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
-#![expect(clippy::unwrap_used, reason = "a panic fails the test")]
 
 mod backends;
 mod readers;

@@ -42,8 +42,9 @@ def build(sources: Path, target: Path) -> Path:
     same_profile = ["--config", "profile.release.codegen-units=1"]
     subprocess.run([*cargo.split(), *same_profile, "--target-dir", target], cwd=sources, check=True)
 
-    rustc = "rustc -O --edition 2024 -L deps --extern firedrill_drills=libfiredrill_drills.rlib"
-    subprocess.run([*rustc.split(), HERE / "saved.rs"], cwd=target / "release", check=True)
+    rustc = "rustc -O --edition 2024 --extern firedrill_drills=libfiredrill_drills.rlib"
+    dependencies = [f"-Ldependency={folder}" for folder in target.glob("release/build/*/*/out")]
+    subprocess.run([*rustc.split(), *dependencies, HERE / "saved.rs"], cwd=target / "release", check=True)
     return target / "release/saved"
 
 

@@ -127,8 +127,7 @@ pub(super) fn keep_hosts(scenario: &mut Scenario, kept: &[usize]) {
         })
         .collect();
     let mut steps = Vec::new();
-    for ix in 0..scenario.steps.len() {
-        let step = &scenario.steps[ix];
+    for (ix, step) in scenario.steps.iter().enumerate() {
         let start = match &step.start {
             Start::AfterEvent(event, delay) => pattern(event).map(|event| Start::AfterEvent(event, *delay)),
             start @ (Start::At(_) | Start::AfterStep(..)) => Some(start.clone()),

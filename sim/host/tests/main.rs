@@ -35,7 +35,7 @@ use firedrill_host::Programs;
 /// A program of `examples`, which cargo builds for the tests.
 fn example(name: &str) -> PathBuf {
     let test = std::env::current_exe().expect("this test is a program");
-    let built = test.parent().and_then(Path::parent).expect("it lies in target/PROFILE/deps");
+    let built = test.ancestors().nth(5).expect("it lies in target/PROFILE/build/PACKAGE/HASH/out");
     built.join("examples").join(name)
 }
 

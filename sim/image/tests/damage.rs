@@ -103,7 +103,7 @@ proptest! {
     #[test]
     fn damaged_headers_with_matching_checksums(damage in damage()) {
         let mut layer = damage.apply(sample());
-        for block in layer.chunks_exact_mut(512).filter(|block| block[257..].starts_with(b"ustar")) {
+        for block in layer.as_chunks_mut::<512>().0.iter_mut().filter(|block| block[257..].starts_with(b"ustar")) {
             let mut header = tar::Header::from_byte_slice(block).clone();
             header.set_cksum();
             block.copy_from_slice(header.as_bytes());

@@ -287,7 +287,7 @@ fn is_same_mac(expected: &[u8; MAC_HEX_BYTES], given: &[u8]) -> bool {
 fn hex(bytes: &[u8; MAC_HEX_BYTES / 2]) -> [u8; MAC_HEX_BYTES] {
     const DIGITS: &[u8; 16] = b"0123456789abcdef";
     let mut text = [0; MAC_HEX_BYTES];
-    for (pair, byte) in text.chunks_exact_mut(2).zip(bytes) {
+    for (pair, byte) in text.as_chunks_mut::<2>().0.iter_mut().zip(bytes) {
         pair[0] = DIGITS[usize::from(byte >> 4)];
         pair[1] = DIGITS[usize::from(byte & 0xf)];
     }

@@ -104,14 +104,14 @@ impl Turns {
     fn take_list(&self) -> Option<std::ops::Range<u64>> {
         let end = self.end.load(Ordering::SeqCst);
         let take = |next| (next < end).then_some(end.min(next + LIST));
-        let first = self.next.fetch_update(Ordering::SeqCst, Ordering::SeqCst, take).ok()?;
+        let first = self.next.try_update(Ordering::SeqCst, Ordering::SeqCst, take).ok()?;
         Some(first..end.min(first + LIST))
     }
 
     fn take(&self) -> Option<u64> {
         let end = self.end.load(Ordering::SeqCst);
         let take = |next| (next < end).then_some(next + 1);
-        self.next.fetch_update(Ordering::SeqCst, Ordering::SeqCst, take).ok()
+        self.next.try_update(Ordering::SeqCst, Ordering::SeqCst, take).ok()
     }
 }
 

@@ -27,7 +27,7 @@ const DAY: Duration = Duration::from_secs(86_400);
 /// Does so for ever, if the configuration says after how many days.
 pub(crate) async fn retain(config: &Config, ledger: &Ledger, meter: &Meter) -> Infallible {
     let kept = config.netting.as_ref().and_then(|netting| netting.archive.as_ref());
-    let Some(kept) = kept else { return std::future::pending().await };
+    let Some(kept) = kept else { std::future::pending::<!>().await };
     let age = DAY.saturating_mul(kept.after_days);
     let mut retention = Retention { ledger, meter, archive: Archive::of(config), age, filed: Vec::new() };
     let mut is_sound = false;

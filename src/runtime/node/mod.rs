@@ -213,7 +213,7 @@ impl fmt::Debug for Node {
 }
 
 async fn maintain(node: NodeHandle) -> Infallible {
-    let Ok(netting) = node.netting() else { return std::future::pending().await };
+    let Ok(netting) = node.netting() else { std::future::pending::<!>().await };
 
     tokio::select! {
         biased;

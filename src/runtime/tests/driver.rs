@@ -206,7 +206,7 @@ impl Listener for StumblingListener {
     }
 
     async fn accept(&mut self) -> io::Result<TcpStream> {
-        let failed = self.1.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1));
+        let failed = self.1.try_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1));
         match failed {
             Ok(_) => Err(io::Error::other("too many open files")),
             Err(_) => self.0.accept().await.map(|(stream, _)| stream),

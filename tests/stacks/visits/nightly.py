@@ -147,7 +147,7 @@ def check_correct(folder):
 def check_jest(folder):
     (folder / "package.json").write_text("{}")
     (folder / "orders.test.js").write_text(JEST_SUITE)
-    subprocess.run(["npm", "install", "--silent", "jest@29"], cwd=folder, check=True)
+    subprocess.run(["npm", "install", "--silent", "jest@30"], cwd=folder, check=True)
 
     write_bakery(folder, "double-tip")
     edit(folder, "bakery.toml", "sh visit.sh", "node_modules/.bin/jest --runInBand orders")

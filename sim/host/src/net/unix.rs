@@ -226,7 +226,7 @@ impl Network {
                 Err(Errno::AGAIN)
             };
         };
-        let from = Some(Address::Unix(first.from.clone())).filter(|_| !first.from.is_empty());
+        let from = (!first.from.is_empty()).then(|| Address::Unix(first.from.clone()));
         let mut received = Received { from, control: first.control.clone(), ..Received::default() };
         let mut finished = 0;
         for message in &mut unix.inbox {

@@ -118,10 +118,7 @@ impl Place {
     /// The folder for what fails: in cargo's target directory, so that a failing test leaves the checkout clean.
     pub(super) fn findings(&self) -> PathBuf {
         let binary = binary();
-        let mut above = binary.ancestors().skip(1);
-        let is_built =
-            above.next().is_some_and(|folder| folder.ends_with("deps") || folder.ends_with("examples"));
-        let target = above.nth(1).filter(|_| is_built).unwrap_or(Path::new(""));
+        let target = target_directory(&binary).unwrap_or(Path::new(""));
         let package = std::env::var("CARGO_PKG_NAME").unwrap_or_default();
         short(target.join("findings").join(package).join(self.folder()))
     }
@@ -142,6 +139,19 @@ pub(super) fn folder_name(test: &str) -> String {
 
 fn binary() -> PathBuf {
     std::env::current_exe().unwrap_or_default()
+}
+
+/// The directory that holds cargo's profiles, or `None` if the binary is not where cargo puts tests and examples.
+fn target_directory(binary: &Path) -> Option<&Path> {
+    let folder = binary.parent()?;
+
+    // Tests are in TARGET/PROFILE/build/PACKAGE/HASH/out, and examples in TARGET/PROFILE/examples.
+    let below_profile = match folder.ancestors().nth(3) {
+        Some(build) if folder.ends_with("out") && build.ends_with("build") => build,
+        _ if folder.ends_with("examples") => folder,
+        _ => return None,
+    };
+    below_profile.parent()?.parent()
 }
 
 /// A path from the working directory, if it is below that.
@@ -182,4 +192,24 @@ fn cargo_target() -> Option<String> {
         None => "--tests".to_owned(),
     };
     Some(format!("-p {package} {target}"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// This asks the real cargo, whose layout is not a stable interface.
+    #[test]
+    fn the_target_directory_of_this_test_is_found() {
+        let binary = binary();
+        let target = target_directory(&binary).expect("cargo has built this test");
+
+        assert!(target.join("CACHEDIR.TAG").exists(), "{} is no target directory", target.display());
+    }
+
+    #[test]
+    fn a_copied_binary_has_no_target_directory() {
+        assert_eq!(target_directory(Path::new("/home/a/b/c/out/suite")), None);
+        assert_eq!(target_directory(Path::new("/p/target/debug/examples/kv")), Some(Path::new("/p/target")));
+    }
 }

@@ -114,7 +114,7 @@ fn bands(marks: &[Mark], lane: usize, end_us: u64) -> Vec<Band> {
 
 /// Every step that fired, for as long as it stood.
 fn spans(scenario: &DrillSpec, record: &Record) -> Vec<Span> {
-    let limit_us = record.drill_end.map_or(record.end, |end| end).as_micros();
+    let limit_us = record.drill_end.unwrap_or(record.end).as_micros();
     let span = |event: &Event| {
         let EventKind::FaultStart(step, hosts) = &event.kind else { return None };
         let step = scenario.steps.get(step.0)?;

@@ -342,7 +342,7 @@ fn ready_in_a_deploy(facts: &Facts, host: HostIx) -> Option<Due> {
 
     let settings = &facts.settings;
     let has_witness = before.uptime > hearing(settings) + settings.pull() + settings.window() + seconds(1);
-    Some(Due::new(facts.agreed_since?, process.is_ready)).filter(|_| has_witness)
+    has_witness.then_some(Due::new(facts.agreed_since?, process.is_ready))
 }
 
 fn restart_during_handover(situation: &mut Situation) {

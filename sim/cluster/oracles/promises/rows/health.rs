@@ -212,7 +212,7 @@ fn failed_payment_tested(facts: &Facts, host: HostIx) -> Option<Due> {
         .iter()
         .all(|peer| peer.joined_at.max(Some(peer.unlisted_at)) < Some(before(client.changed_at, seconds(1))));
     let is_of_store = ledger.is_trusted() && (has_same_list || !ledger.has_any_takeover());
-    Some(Due::new(payment.answered_at?, !health.can_commit)).filter(|_| is_of_store)
+    is_of_store.then_some(Due::new(payment.answered_at?, !health.can_commit))
 }
 
 fn outage_keeps_readiness(facts: &Facts, host: HostIx) -> Option<Due> {

@@ -1,6 +1,10 @@
 //! After the recovery: tells stuck, lost, duplicated and slow jobs apart.
 //!
 //! The audit first waits without submitting anything, because a new job can wake a worker that has missed an earlier one.
+#![expect(
+    clippy::result_large_err,
+    reason = "each result waits for a simulated request, which costs more than a copy"
+)]
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,8 @@
 //! Plays a visit without faults, and compares each answer with the recording.
+#![expect(
+    clippy::result_large_err,
+    reason = "each result waits for a simulated request, which costs more than a copy"
+)]
 
 use firedrill::record::ExchangeRole;
 use firedrill::say::shortened;

@@ -1,6 +1,10 @@
 //! Finds a plan that works, by trying its alternatives against the service.
 //!
 //! The visits with which a plan has worked are the samples from which the [`Model`](super::model::Model) is learned.
+#![expect(
+    clippy::result_large_err,
+    reason = "each result waits for a simulated request, which costs more than a copy"
+)]
 
 use std::cmp::Reverse;
 

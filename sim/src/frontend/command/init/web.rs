@@ -53,7 +53,7 @@ impl<'a> Workload<'a> {
             Self::Script => format!(
                 include_str!("visit.txt"),
                 key = "command",
-                value = format!("\"sh {SCRIPT}\""),
+                value = toml::Value::from(format!("sh {SCRIPT}")),
                 service = service
             ),
             Self::Jobs => format!(include_str!("jobs.txt"), service = service, port = port),

@@ -182,7 +182,7 @@ impl Page<'_> {
             line("hangs", &format!("the drill of seed {hung} never ended: play it alone, under a debugger"))?;
         }
         if let Some(found) = &failed.found {
-            let venue = Some(self.result.venue(&found.venue).0).filter(|_| self.result.has_venues());
+            let venue = self.result.has_venues().then(|| self.result.venue(&found.venue).0);
             line("drill", &shrunk(found, venue))?;
         }
         for (needs, seeds) in &failed.unshrunk {

@@ -1,4 +1,8 @@
 //! The check `new visits succeed`.
+#![expect(
+    clippy::result_large_err,
+    reason = "each result waits for a simulated request, which costs more than a copy"
+)]
 
 use firedrill::say::time;
 use firedrill_world::Duration;
