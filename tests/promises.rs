@@ -23,7 +23,7 @@ fn row<'a>(report: &'a Value, name: &str) -> &'a Value {
 #[test]
 fn a_campaign_checks_the_promises_with_the_settings_of_a_file_and_ends_with_their_table() {
     let drills = drills("promises-file", SETTINGS);
-    let campaign = "fuzz @drill.toml --profile promises --engine event --wire fast --seeds 5..10";
+    let campaign = "fuzz @drill.toml --profile promises --verbose --engine event --wire fast --seeds 5..10";
 
     // Seed 7 kills a member of a small cluster. Its deadline is the file's S + L, and a millisecond for the harness.
     let report = drills.json(campaign, 0, "promises");
@@ -40,7 +40,7 @@ fn a_campaign_checks_the_promises_with_the_settings_of_a_file_and_ends_with_thei
 #[test]
 fn a_promise_that_is_not_tried_says_what_it_needs() {
     let drills = drills("promises-needs", SETTINGS);
-    let campaign = "fuzz @drill.toml --profile promises --engine event --wire fast --seeds 7";
+    let campaign = "fuzz @drill.toml --profile promises --verbose --engine event --wire fast --seeds 7";
 
     let report = drills.json(campaign, 0, "promises");
     assert_eq!(row(&report, "dead_issuer_replaced")["needs"], "[config.issuance]");
@@ -57,7 +57,7 @@ fn a_promise_that_is_not_tried_says_what_it_needs() {
 #[test]
 fn a_promise_that_cannot_be_judged_with_the_settings_of_the_file_says_so() {
     // Seed 5 is for `dead_member_leaves`.
-    let campaign = "fuzz @drill.toml --profile promises --engine event --wire fast --seeds 5";
+    let campaign = "fuzz @drill.toml --profile promises --verbose --engine event --wire fast --seeds 5";
 
     let lossy = drills("promises-lossy", &format!("{SETTINGS}\nnet.loss = '1%'"));
     lossy.says(
@@ -78,7 +78,8 @@ fn a_promise_that_cannot_be_judged_with_the_settings_of_the_file_says_so() {
 #[test]
 fn a_promise_without_a_check_of_its_own_is_only_exercised() {
     let drills = drills("promises-exercised", "time_limit = '10s'\nnodes.count = 2");
-    let campaign = "fuzz @drill.toml --profile promises --faults replay_frames --engine event --seeds 0..3";
+    let campaign =
+        "fuzz @drill.toml --profile promises --verbose --faults replay_frames --engine event --seeds 0..3";
 
     drills.says(campaign, 0, "replay_refused exercised in");
     assert_eq!(row(&drills.json(campaign, 0, "promises"), "replay_refused")["kept"], 0);
@@ -88,7 +89,7 @@ fn a_promise_without_a_check_of_its_own_is_only_exercised() {
 fn a_promise_is_not_kept_if_another_check_fails_in_its_drill() {
     // Seed 5 is for `dead_member_leaves`, whose deadline this sabotage does not affect.
     let drills = drills("promises-failed", SETTINGS);
-    let campaign = "fuzz @drill.toml --profile promises --engine event --wire fast --seeds 5 --sabotage cell_per_boot \
+    let campaign = "fuzz @drill.toml --profile promises --verbose --engine event --wire fast --seeds 5 --sabotage cell_per_boot \
                     --shrink-for 0s --keep @found";
 
     drills.says(campaign, 1, "dead_member_leaves FAILED in 1: another check failed in its drill");
@@ -115,7 +116,8 @@ step = [{{ at = '1s', call = {{ op = 'record', on = 'b', scope = 's4', payer = '
 fn a_promise_is_broken_when_the_one_invariant_that_judges_it_fails() {
     let drill = "time_limit = '10s'\nnodes.count = 2";
     let drills = drills("promises-invariant", drill);
-    let campaign = "fuzz @drill.toml --profile promises --faults replay_frames --sabotage replay_check";
+    let campaign =
+        "fuzz @drill.toml --profile promises --verbose --faults replay_frames --sabotage replay_check";
 
     let report = drills.json(
         &format!("{campaign} --engine event --seeds 0..3 --shrink-for 0s --keep @found"),
@@ -154,7 +156,7 @@ fn the_campaign_plays_the_shipped_scenarios() {
 #[test]
 fn the_tables_of_shards_add_up_to_that_of_the_campaign() {
     let drills = drills("promises-shards", SETTINGS);
-    let campaign = "fuzz @drill.toml --profile promises --engine event --wire fast --seeds 0..8";
+    let campaign = "fuzz @drill.toml --profile promises --verbose --engine event --wire fast --seeds 0..8";
     let whole = drills.json(campaign, 0, "promises");
 
     for shard in 1..=2 {

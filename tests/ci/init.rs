@@ -63,7 +63,7 @@ fn no_drill_that_init_writes_has_a_warning() {
                 // Until its `write` and `read` are filled in, a campaign of programs has nothing to judge by.
                 let is_blind = drills == "." && command[0] == "fuzz";
                 let first = if is_blind {
-                    "::error title=every shard%3A nothing_ran::no cell was judged"
+                    "::error title=every shard%3A nothing_ran::no situation was judged"
                 } else {
                     "::notice"
                 };

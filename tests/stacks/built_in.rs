@@ -6,7 +6,7 @@ use super::situations::{cells, edited};
 use super::{IDLE, Stack, assert_has, lines};
 
 /// `examples/notes`, with one of its bugs.
-fn notes(bug: &str) -> Stack {
+pub(super) fn notes(bug: &str) -> Stack {
     let text = include_str!("../../examples/notes/notes.toml")
         .replace("python3 web.py", &format!("python3 web.py {bug}"));
     let stack = Stack::new(&text.replace("./visit.sh", "sh visit.sh"))

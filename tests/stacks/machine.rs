@@ -107,6 +107,17 @@ fn runs_that_differ_name_the_first_system_call_that_does() {
     }
 }
 
+#[tier::needs(rdrand)]
+#[test]
+fn no_budget_is_so_short_that_a_program_passes_without_repeating() {
+    let stack = Stack::compiled().with("stack.toml", &drill("./machine real_randomness"));
+    let codes = ["1ms", "30ms", "100ms", "2s"]
+        .map(|budget| stack.call(&format!("fuzz stack.toml --budget {budget}")).0);
+
+    // Without a finished drill, the campaign is incomplete.
+    assert!(codes.iter().all(|code| [4, 5].contains(code)) && codes.contains(&5), "{codes:?}");
+}
+
 #[test]
 fn unrelated_temporary_files_change_nothing() {
     for directory in ["/tmp", "/var/tmp", "/dev/shm"] {

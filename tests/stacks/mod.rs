@@ -15,6 +15,7 @@ mod diagnostics;
 mod drivers;
 mod failover;
 mod findings;
+mod first_minute;
 mod images;
 mod language;
 mod look;

@@ -126,7 +126,8 @@ fn one_round_loses_each_request_and_each_reply_of_a_visit() {
     let mut all = two_bugs["survival"]["cells"].as_array_mut().unwrap().iter_mut();
     all.find(|cell| cell["situation"] == "lost reply").unwrap()["example"]["headline"] =
         "an order is there twice".into();
-    let (_, text, _) = visits("").with("report.json", &two_bugs.to_string()).call("merge report.json");
+    let (_, text, _) =
+        visits("").with("report.json", &two_bugs.to_string()).call("merge report.json --verbose");
     assert!(text.contains("an order is there twice\n    lost reply (db)"), "{text}");
 
     let correct = fuzz(&visits(""), "--faults reset --seeds 300..305", 0);
@@ -161,7 +162,7 @@ fn a_cell_is_partly_tried_until_later_rounds_or_other_shards_have_had_its_other_
     );
 
     let stack = stack.with("first.json", &first.to_string());
-    let (_, text, _) = stack.call("merge first.json");
+    let (_, text, _) = stack.call("merge first.json --verbose");
     assert!(
         text.contains("partly tried, 8 of 16 points") && text.contains("2 of them partly tried"),
         "{text}"
@@ -256,7 +257,7 @@ fn the_report_counts_the_pairs_of_faults_that_shards_have_tried() {
     assert_eq!(pairs(&stack.json("merge 1.json 2.json", 0)), all);
     assert!(
         stack
-            .call("merge 1.json 2.json")
+            .call("merge 1.json 2.json --verbose")
             .1
             .contains(&format!("Pairs of faults: {} of 4 were tried", all.len()))
     );

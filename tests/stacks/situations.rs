@@ -128,7 +128,7 @@ fn each_failing_cell_keeps_a_drill_and_the_terminal_and_the_job_summary_show_the
     let stack = stack.with("report.json", &report.to_string());
     let mut merge = Command::new(env!("CARGO_BIN_EXE_firedrill"));
     merge
-        .args(["merge", "report.json", "--kept", "merged"])
+        .args(["merge", "report.json", "--verbose", "--kept", "merged"])
         .current_dir(&stack.0)
         .env("GITHUB_STEP_SUMMARY", "summary.md");
     let text = String::from_utf8(merge.output().unwrap().stdout).unwrap();
@@ -219,6 +219,6 @@ fn a_dns_failure_counts_only_after_a_lookup_and_the_table_marks_an_exit() {
     assert_eq!(cells(&campaign(&stack, "dns_failure,restart", 5, 0), "with_exit"), ["app DNS failure"]);
 
     let stack = edited(stack, "resolve db", "resolve 10.0.0.2");
-    let (_, text, _) = stack.call("fuzz stack.toml --faults dns_failure,restart --seeds 0..5");
+    let (_, text, _) = stack.call("fuzz stack.toml --faults dns_failure,restart --seeds 0..5 --verbose");
     assert!(text.contains("Not tried: DNS failure (app): the fault had no effect."), "{text}");
 }

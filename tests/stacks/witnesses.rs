@@ -152,7 +152,7 @@ fn a_file_can_require_that_its_cells_are_judged() {
 
     assert_eq!(code, 4, "{text}");
     assert_has(&words, "no check noticed the control in which store lost its data; add a [[check]]");
-    assert_has(&words, "1 cell could not be judged");
+    assert_has(&words, "1 situation could not be judged");
     assert!(!stack.0.join("findings").exists(), "a control gives no finding");
 
     let sound = edited(SHOP.stack(), "liveness.", "fuzz.require_judged = true\nliveness.");

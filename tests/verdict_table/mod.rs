@@ -129,7 +129,7 @@ impl Cell<'_> {
     }
 
     fn check_campaign(&mut self) {
-        let fuzz = "fuzz drill.toml --seeds 0..4 --jobs 1 --shrink-for 0s --keep findings";
+        let fuzz = "fuzz drill.toml --seeds 0..4 --jobs 1 --shrink-for 0s --keep findings --verbose";
         self.learn_caveats(fuzz);
         self.check_every_format(fuzz);
         self.check(&format!("{fuzz} --report page.html"), PAGE);
@@ -138,7 +138,7 @@ impl Cell<'_> {
             let report = self.project.call(&format!("{fuzz} --shard {shard}/2 --format json")).printed;
             self.project.write(&format!("{shard}.json"), &report);
         }
-        self.check_every_format("merge 1.json 2.json");
+        self.check_every_format("merge 1.json 2.json --verbose");
         self.check("merge 1.json 2.json --report page.html", PAGE);
     }
 

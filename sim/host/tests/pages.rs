@@ -37,7 +37,7 @@ fn the_drill_of_etcd_prints_what_the_reference_shows() {
 fn the_guide_shows_the_queue_as_it_is() {
     let queue = include_str!("../../../examples/queue/queue.toml");
     let blocks = include_str!("../../../docs/guides/servers.md").split("```toml\n").skip(1);
-    let blocks = blocks.filter(|block| !block.starts_with("[visit]"));
+    let blocks = blocks.filter(|block| !block.starts_with("[visit]") && !block.starts_with("[outside."));
     for section in blocks.flat_map(|block| block.split("```").next().unwrap().split("\n\n")) {
         assert!(queue.contains(section), "{section}");
     }

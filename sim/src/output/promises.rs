@@ -7,13 +7,16 @@ use serde::Serialize;
 
 use super::results::markdown_cell;
 use super::terminal::style::{BAD, FAINT, GOOD, STRONG, paint};
-use super::terminal::wrap::hanging;
+use super::terminal::wrap::{hanging, labelled};
 use crate::analysis::campaign::{PromiseRow, Promises};
 use crate::model::text::say::{count, counted, span};
 
 const NOTE: &str = "A promise that is only exercised has no check of its own. An occasion is excluded if the conditions of the promise \
                     did not hold to its end. Settings differ between drills, so the slowest time is the one that came closest to \
                     its own deadline. `firedrill list promises` describes each promise.";
+
+/// The default output counts further promises of one standing.
+const NAMED_MAX: usize = 6;
 
 #[derive(Serialize)]
 pub(crate) struct PromiseTable {
@@ -133,6 +136,33 @@ impl PromiseTable {
     /// The numbers of promises in each standing.
     pub(crate) fn summary(&self) -> &str {
         &self.summary
+    }
+
+    /// Writes the numbers, and names the promises that were broken or not judged.
+    pub(crate) fn write_counts(&self, f: &mut fmt::Formatter<'_>, cells: usize) -> fmt::Result {
+        let has_exercised = self.rows.iter().any(|row| row.standing == Standing::Exercised);
+        let legend = if has_exercised { ", which means checked by the invariants alone" } else { "" };
+        labelled(f, "promises", &format!("{}{legend}", self.summary), cells)?;
+
+        let lists = [
+            ("broken", Standing::Broken),
+            ("failed", Standing::Failed),
+            ("not judged", Standing::NotJudged),
+            ("not tried", Standing::NotTried),
+        ];
+        for (label, standing) in lists {
+            let rows = self.rows.iter().filter(|row| row.standing == standing);
+            let mut names: Vec<String> = rows.map(|row| row.name.clone()).collect();
+
+            if standing != Standing::Broken && names.len() > NAMED_MAX {
+                let more = names.len() - NAMED_MAX;
+                names.splice(NAMED_MAX.., [format!("and {more} more")]);
+            }
+            if !names.is_empty() {
+                labelled(f, label, &names.join(", "), cells)?;
+            }
+        }
+        Ok(())
     }
 
     /// Writes it for a terminal that is this wide.

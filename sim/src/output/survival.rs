@@ -9,8 +9,10 @@ use super::terminal::style::{BAD, FAINT, GOOD, STRONG, paint};
 use super::terminal::wrap::{hanging, padded, width};
 use crate::analysis::campaign::{Counts, KeptDrill, Standing, Survival};
 use crate::model::scenario::stack::CHECK;
-use crate::model::text::say::{counted, general};
+use crate::model::text::say::{Fact, counted, general};
 use crate::running::fuzz::describe_situation;
+
+mod brief;
 
 const TITLE: &str = "What the system survived";
 /// Stands for a situation that does not concern a service.
@@ -19,7 +21,7 @@ const NOT_APPLICABLE: &str = "-";
 const NAMED_MAX: usize = 6;
 /// A recovery that takes longer than a minute is slow.
 const SLOW_US: u64 = 60_000_000;
-const LEGEND: &str = "In brackets: the requests that failed, also between services, and the longest time from the last fault until all services served again.";
+const LEGEND: &str = "In brackets: the longest time from the last fault until all services served again, and the requests that failed until then, also between services.";
 
 #[derive(Serialize)]
 pub(crate) struct SurvivalTable {
@@ -29,6 +31,9 @@ pub(crate) struct SurvivalTable {
     failures: Vec<FailingCell>,
     /// Why cells were not tried, and other caveats.
     notes: Vec<String>,
+    /// Those of the notes that limit what a pass means.
+    #[serde(skip)]
+    limits: Vec<Fact>,
 }
 
 #[derive(Serialize)]
@@ -44,6 +49,8 @@ struct Entry {
     standing: Standing,
     /// Whether services took so long to resume that the cell has to stand out.
     is_slow: bool,
+    #[serde(skip)]
+    slow_minutes: Option<u64>,
     text: String,
     why_not_tried: Option<String>,
     /// The points of the cell, a line each.
@@ -64,7 +71,7 @@ struct FailingCell {
     scenario: Option<String>,
 }
 
-/// The failed requests and the time until services resumed, as in ` (12 failed, 3 s)`.
+/// The time until services resumed and the failed requests, as in ` (back in 3 s, 12 requests failed)`.
 fn cost(counts: Counts) -> String {
     let Some(resumed_us) = counts.resumed_after_us else { return String::new() };
 
@@ -72,9 +79,13 @@ fn cost(counts: Counts) -> String {
     let time = if resumed_us > SLOW_US {
         format!("after {} MINUTES", seconds.div_ceil(60))
     } else {
-        format!("{seconds} s")
+        format!("in {seconds} s")
     };
-    format!(" ({} failed, {time})", counts.failed_requests)
+    match counts.failed_requests {
+        0 => format!(" (back {time})"),
+        1 => format!(" (back {time}, 1 request failed)"),
+        failed => format!(" (back {time}, {failed} requests failed)"),
+    }
 }
 
 impl Entry {
@@ -90,13 +101,22 @@ impl Entry {
             Standing::PartlyTried => format!("partly tried{exit}{points}{}", cost(counts)),
             Standing::Failed => format!("FAILED {} of {judged}", counts.failed),
             Standing::Known => format!("known {} of {judged}", counts.known),
-            Standing::Reported => format!("reported {} of {judged}", counts.reported),
+            Standing::Reported => format!("reported {} of {judged}", counts.reported + counts.optional),
             Standing::NotJudged => format!("not judged{}", cost(counts)),
             Standing::NotTried => "not tried".to_owned(),
         };
         let is_slow = matches!(counts.standing(), Standing::Survived | Standing::PartlyTried)
             && counts.resumed_after_us > Some(SLOW_US);
-        Self { standing: counts.standing(), is_slow, text, why_not_tried: None, points: None, seed: None }
+        let slow_minutes = counts.resumed_after_us.filter(|_| is_slow).map(|us| us.div_ceil(SLOW_US));
+        Self {
+            standing: counts.standing(),
+            is_slow,
+            slow_minutes,
+            text,
+            why_not_tried: None,
+            points: None,
+            seed: None,
+        }
     }
 
     fn painted(&self, cells: usize) -> String {
@@ -171,12 +191,21 @@ impl SurvivalTable {
             }
         }
 
-        let note = |((standing, why), names): ((Standing, String), Vec<String>)| {
-            let cells =
-                if names.len() > NAMED_MAX { format!("{} cells", names.len()) } else { names.join(", ") };
-            let lack = if standing == Standing::NotJudged { "Not judged" } else { "Not tried" };
-            format!("{lack}: {cells}: {why}.")
-        };
+        let mut notes = Vec::new();
+        let mut limits = Vec::new();
+        for ((standing, why), names) in reasons {
+            let cells = if names.len() > NAMED_MAX {
+                format!("{} situations", names.len())
+            } else {
+                names.join(", ")
+            };
+            let is_played = standing == Standing::NotJudged;
+
+            notes.push(format!("{}: {cells}: {why}.", if is_played { "Not judged" } else { "Not tried" }));
+            limits.push((if is_played { "not judged" } else { "not tried" }, format!("{cells}: {why}")));
+        }
+        limits.extend(survival.limits().into_iter().map(|limit| ("note", limit)));
+
         let has_costs = survival.cells.iter().any(|cell| cell.counts.resumed_after_us.is_some());
         let legend = has_costs.then(|| LEGEND.to_owned());
 
@@ -187,9 +216,11 @@ impl SurvivalTable {
             failures,
             notes: legend
                 .into_iter()
-                .chain(reasons.into_iter().map(note))
-                .chain(survival.caveats())
+                .chain(notes)
+                .chain(survival.statistics())
+                .chain(survival.limits())
                 .collect(),
+            limits,
         })
     }
 
@@ -250,12 +281,7 @@ impl SurvivalTable {
         }
         for failing in self.failures_by_identity() {
             writeln!(f, "  {}", hanging(&failing[0].headline, 4, cells))?;
-
-            let column = failing.iter().map(|cell| width(&cell.name)).max().unwrap_or_default() + 2;
-            for FailingCell { name, command, .. } in failing {
-                let line = padded(name, column) + command.as_deref().unwrap_or_default();
-                writeln!(f, "    {}", line.trim_end())?;
-            }
+            write_commands(f, &failing)?;
         }
         self.notes.iter().try_for_each(|note| writeln!(f, "  {}", paint(FAINT, hanging(note, 4, cells))))
     }
@@ -287,6 +313,15 @@ impl SurvivalTable {
         text.extend(self.notes.iter().map(|note| format!("- {}\n", markdown_cell(note))));
         text + "\n"
     }
+}
+
+fn write_commands(f: &mut fmt::Formatter<'_>, failing: &[&FailingCell]) -> fmt::Result {
+    let column = failing.iter().map(|cell| width(&cell.name)).max().unwrap_or_default() + 2;
+    for FailingCell { name, command, .. } in failing {
+        let line = padded(name, column) + command.as_deref().unwrap_or_default();
+        writeln!(f, "    {}", line.trim_end())?;
+    }
+    Ok(())
 }
 
 fn entry(survival: &Survival, service: &str, situation: &str) -> Option<Entry> {

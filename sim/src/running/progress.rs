@@ -1,4 +1,4 @@
-//! Progress of the runs that come before a campaign, which can take minutes for a large stack.
+//! Progress of the runs that come before and after the drills of a campaign, which can take minutes for a large stack.
 //!
 //! Such a run may be in a forked process while its parent only waits, so the run itself writes to standard error.
 
@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use super::stop::now;
 
-const LINE_EVERY: Duration = Duration::from_secs(5);
+pub(crate) const LINE_EVERY: Duration = Duration::from_secs(30);
 /// Reading the clock costs a signal while programs run.
 const INPUTS_PER_LOOK: u64 = 64;
 
@@ -34,6 +34,14 @@ impl Stage {
         self.next_line = now + LINE_EVERY;
         Some(format!("  {}: {}", self.name, state()))
     }
+}
+
+/// Announces a phase of a command, and does its work as [`shown`] does.
+pub(crate) fn phase<T>(name: Option<&'static str>, work: impl FnOnce() -> T) -> T {
+    if let Some(name) = name {
+        let _only_progress = writeln!(io::stderr(), "{name}");
+    }
+    shown(name, work)
 }
 
 /// Does some work, whose runs report their progress under this name if it takes long.
@@ -70,11 +78,11 @@ mod tests {
     use super::{Duration, Stage, now};
 
     #[test]
-    fn a_short_stage_is_silent_and_a_long_one_writes_a_line_every_five_seconds() {
+    fn a_short_stage_is_silent_and_a_long_one_writes_a_line_every_half_minute() {
         let began = now();
         let mut stage = Stage::begin("survey", began);
 
         let line = |second| stage.due_line(began + Duration::from_secs(second), || format!("{second} s"));
-        assert_eq!(Vec::from_iter((0..12).filter_map(line)), ["  survey: 5 s", "  survey: 10 s"]);
+        assert_eq!(Vec::from_iter((0..70).filter_map(line)), ["  survey: 30 s", "  survey: 60 s"]);
     }
 }

@@ -32,7 +32,9 @@ def campaign(name: str, first: int, count: int) -> tuple[int, dict[str, Any]]:
     options = ["--seeds", f"{first}..{first + count}", "--fail-fast", "--shrink-for", "0s", "--format", "json"]
     with tempfile.TemporaryDirectory() as folder:
         shutil.copytree(EXAMPLE, folder, dirs_exist_ok=True)
-        ran = subprocess.run([FIREDRILL, "fuzz", f"{name}.toml", *options], cwd=folder, capture_output=True, check=False)
+        ran = subprocess.run(
+            [FIREDRILL, "fuzz", f"{name}.toml", *options], cwd=folder, capture_output=True, check=False
+        )
     return ran.returncode, json.loads(ran.stdout)
 
 

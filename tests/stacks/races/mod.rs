@@ -324,7 +324,7 @@ fn several_users_submit_jobs_at_the_same_time() {
 #[test]
 fn a_round_stays_short_with_many_writes_and_says_how_many_pairs_remain() {
     let pins = "for x in $(seq 14); do curl -sf -X PUT web:8000/pins/p$x --json '{\"x\": 1}'; done\ncurl -sf web:8000/pins";
-    let (_, out, _) = board("", pins, &[]).call("fuzz stack.toml --seeds 0..17");
+    let (_, out, _) = board("", pins, &[]).call("fuzz stack.toml --seeds 0..17 --verbose");
 
     let out = out.split_whitespace().collect::<Vec<_>>().join(" ");
     for part in [

@@ -119,7 +119,7 @@ fn a_number_is_carried_if_that_keeps_the_objects_of_a_visit_together() {
         "service.web = { program = 'python3 -S forum.py', ready.port = 8000 }\nvisit.command = 'sh visit.sh'";
     let stack = Stack::new(stack).with("forum.py", include_str!("forum.py")).with("visit.sh", visit);
 
-    let (_, out, _) = edited(stack, "time_limit = '5s'", "").call("run stack.toml");
+    let (_, out, _) = edited(stack, "time_limit = '5s'", "").call("run stack.toml --verbose");
     assert!(out.contains("takes answers from id of 1") && out.contains("keeps stars"), "{out}");
 }
 
@@ -139,7 +139,7 @@ fn names_inside_a_query_are_fresh_and_an_id_that_is_given_out_again_blames_nobod
     let stack = Stack::new(stack).with("tasks.py", include_str!("tasks.py")).with("visit.sh", visit);
     let stack = edited(stack, "time_limit = '5s'", "");
 
-    let (_, out, _) = stack.call("run stack.toml");
+    let (_, out, _) = stack.call("run stack.toml --verbose");
     assert!(out.contains("fresh \"Buy flour\""), "{out}");
 
     // The replies to a removal, and to a write of the next visit on the same id, are lost.
@@ -196,7 +196,7 @@ fn a_short_campaign_passes_unless_the_file_wants_every_cell() {
     let stack = bakery("");
 
     let (code, out, _) = stack.call(campaign);
-    assert!(code == 0 && out.contains("Not tried"), "{out}");
+    assert!(code == 0 && out.contains("not tried"), "{out}");
 
     let (code, out, _) = edited(stack, "must_judge = \"played\"", "require_judged = true").call(campaign);
     assert!(code == 4 && out.contains("the budget was too short"), "{out}");

@@ -1,24 +1,27 @@
 //! The random drills of a system, like those of a file if there is one.
 
+use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use firedrill_world::HostIx;
 
+use super::controls::Controls;
 use super::drill::Loaded;
 use super::engines;
 use super::faults::{classifier, storage_faults};
 use crate::analysis::backend::{Drill, Halt};
 use crate::analysis::campaign::{
-    Attempt, CRASH_POINT, ControlResult, Coverage, Draws, Kept, Reach, Report, StorageFaults, Survival,
-    Tested, Tester,
+    Attempt, CRASH_POINT, Coverage, Draws, Kept, Reach, Report, StorageFaults, Survival, Tested, Tester,
 };
 use crate::analysis::shrink::symptoms;
 use crate::analysis::steer::{self, Drills, Outline, Reached, reached};
 use crate::model::ordering::{Gather, OrderByKey};
 use crate::model::outcome::Failure;
 use crate::model::record::{Expectation, Record, ServiceWork};
+use crate::model::scenario::stack::SETUP;
 use crate::model::scenario::{
     Breakpoint, CHECKED, Demands, Dialect, DrillSpec, EngineKind, Fact, FaultSet, FuzzOptions, MEETS_WORK,
     MustJudge, Pattern, Purpose, SEEDS_A_BOOT, ServiceCall, Start, Trigger, VerbId, describe,
@@ -29,8 +32,7 @@ use crate::running::drill::{
     Driver, Options, Random, first_influence, random_drills, recovery, surveyed, words_for_drawing,
 };
 use crate::running::fuzz::{
-    Control, CrashPoints, Extent, Harm, POWER_LOSS, Rota, SeedOrder, confine, draw_drill, fit_to_stack,
-    may_end_below_quorum, spare,
+    CrashPoints, POWER_LOSS, Rota, SeedOrder, confine, draw_drill, fit_to_stack, may_end_below_quorum, spare,
 };
 use crate::running::pool::{Lookahead, Pool, Reuse, RunRequest};
 use crate::running::stop::Stop;
@@ -52,6 +54,9 @@ pub(crate) struct RandomDrills<S: Driver> {
     crash_points: Option<u64>,
     /// The table of situations before any drill.
     survival: Survival,
+    controls: Controls,
+    /// The nominal cost of the survey of programs, if its set-up has succeeded.
+    survey_cost: Option<Duration>,
     order: Option<SeedOrder>,
     /// The only engine of the campaign, if the file or the command line has chosen one.
     pub(super) engine: Option<EngineKind>,
@@ -67,19 +72,27 @@ impl<S: Driver> RandomDrills<S> {
         stop: &Stop,
     ) -> Self {
         let words = words_for_drawing(&pool.system);
-        let play =
-            |drill, options| pool.play(&RunRequest::new(drill).with(options).reusing(Reuse::SETUP), stop);
+        let survey_cost = Cell::new(None);
+        let play = |drill, options| {
+            let record = pool.play(&RunRequest::new(drill).with(options).reusing(Reuse::SETUP), stop)?;
+            let has_come_up = record.violation.as_ref().is_none_or(|broken| broken.oracle != SETUP.name);
+            if has_come_up && record.void.is_none() && words.capabilities.programs {
+                survey_cost.update(|first| first.or(Some(record.cost.setup + record.cost.drill)));
+            }
+            Ok(record)
+        };
         let surveyed = surveyed::<S>(like.as_ref());
         let survey = surveyed.as_ref().and_then(|like| pool.system.survey(like, &tuning, &play));
 
         let mut survival = Survival::default();
+        let mut controls = Controls::default();
         let mut order = None;
         if let Some(like) = &surveyed {
             let rota = Rota { like, words: &words, tuning: &tuning, survey: survey.as_ref() };
             if words.capabilities.programs {
-                survival = Survival::of_programs(rota, |controls| {
-                    play_controls(&pool, rota, &demands, controls, stop)
-                });
+                let cells = rota.cells();
+                survival = Survival::of_programs(rota, &cells);
+                controls = Controls::plan(rota, &cells, &kept(Some(like), &demands).every());
                 // Without a set-up, neighbouring seeds share a boot, and have to stay together.
                 order = like.has_setup().then(|| SeedOrder::new(rota));
             } else if survey.is_some() {
@@ -92,7 +105,15 @@ impl<S: Driver> RandomDrills<S> {
         // A test in Rust is judged by its own assertions.
         let usual = if backend == PROGRAMS && !waives_checked { MustJudge::Any } else { MustJudge::Nothing };
         let survival = survival.with_demands_of(&tuning, usual);
-        Self { tuning, survival, order, ..Self::of(pool, backend, like, &demands, random) }
+        let survey_cost = survey_cost.get();
+        Self {
+            tuning,
+            survival,
+            controls,
+            survey_cost,
+            order,
+            ..Self::of(pool, backend, like, &demands, random)
+        }
     }
 
     /// Those of [`draw_drill`], which the seed and the file alone decide.
@@ -149,6 +170,8 @@ impl<S: Driver> RandomDrills<S> {
             random,
             crash_points: None,
             survival: Survival::default(),
+            controls: Controls::default(),
+            survey_cost: None,
             order: None,
         }
     }
@@ -364,35 +387,6 @@ fn kept(like: Option<&DrillSpec>, demands: &Demands) -> Kept<Fact, Pattern> {
     Kept::new(expects, demands)
 }
 
-fn play_controls<S: Driver>(
-    pool: &Pool<S>,
-    rota: Rota<'_>,
-    demands: &Demands,
-    controls: BTreeSet<Control>,
-    stop: &Stop,
-) -> Vec<ControlResult> {
-    let expects = kept(Some(rota.like), demands).every();
-    let play = |controls: Vec<Control>, extent| -> Vec<ControlResult> {
-        let drill = |control| DrillSpec { expects: expects.clone(), ..rota.control_drill(control, extent) };
-        let requests: Vec<RunRequest> = controls.iter().map(drill).map(RunRequest::new).collect();
-
-        let played = Lookahead::new(pool, stop).batch(requests.into_iter());
-        let result = |(control, (request, record)): (Control, (RunRequest, Result<Record, _>))| {
-            ControlResult::new(control, extent, &request.scenario, record.as_ref().ok())
-        };
-        controls.into_iter().zip(played).map(result).collect()
-    };
-
-    // Clients may write only at their start, and read from then on.
-    let mut results = play(controls.into_iter().collect(), Extent::LaterWrites);
-    let unnoticed = results.extract_if(.., |result| !result.noticed && result.control.harm == Harm::DataLoss);
-    let unnoticed = unnoticed.map(|result| result.control).collect();
-
-    results.extend(play(unnoticed, Extent::AllWrites));
-    results.order_by_key(|result| result.control.clone());
-    results
-}
-
 /// The step that strikes at the crash point of a drill.
 const fn power_loss(drill: &DrillSpec) -> Option<usize> {
     drill.steps.len().checked_sub(2)
@@ -492,6 +486,14 @@ impl<S: Driver> Draws for RandomDrills<S> {
                 .play(&self.request(drill, false), &mut guesses.map(|guess| self.request(&guess, false)))?;
             Ok(self.tested(seed, drill, false, record))
         })
+    }
+
+    fn survey_cost(&self) -> Option<Duration> {
+        self.survey_cost
+    }
+
+    fn judge_by_controls(&self, report: &mut Report, stop: &Stop) {
+        self.controls.judge(&self.pool, report, stop);
     }
 
     fn options(&self) -> &FuzzOptions {

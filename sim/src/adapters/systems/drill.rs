@@ -17,7 +17,7 @@ use crate::model::clients::{self, Call, Operation};
 use crate::running::drill::{Branch, Driver, Options, Unplayed, Unseen};
 use crate::running::inspect::{Evidence, Look};
 
-use crate::analysis::shrink::{ShrinkLimits, Task, Wanted, anchor, search};
+use crate::analysis::shrink::{ShrinkLimits, Task, Wanted, anchor, search, tie_before_shrinking};
 use crate::analysis::why::{Event, EventKind, Needs, Replay, Run, Why};
 use crate::model::record::Record;
 use crate::model::record::legend::Legend;
@@ -135,7 +135,12 @@ impl<S: Driver> Drill for Loaded<S> {
             (shrink.progress)(runs, Size { steps: least.steps.len(), hosts: least.hosts.len() })
         };
         let task = Task { known: None, options, limits, stop: shrink.stop, abort: shrink.abort };
-        let Some(mut shrunk) = search(&self.pool, &self.scenario, &task, &mut progress)? else {
+
+        let own = DrillSpec::clone(&self.scenario).with_seed(shrink.seed.unwrap_or(self.scenario.seed));
+        let tied = shrink.anchor_until.and_then(|_| tie_before_shrinking(&self.pool, &own, shrink.stop));
+        let Some(mut shrunk) =
+            search(&self.pool, tied.as_ref().unwrap_or(&self.scenario), &task, &mut progress)?
+        else {
             return Ok(None);
         };
         let ended = match (shrunk.finished, shrink.stop.is_due()) {

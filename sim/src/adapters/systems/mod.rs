@@ -1,6 +1,7 @@
 //! The back end of every [`Driver`](crate::running::drill::Driver): state machines, programs on the simulated machine, and tests.
 
 mod backend;
+mod controls;
 mod draws;
 mod drill;
 mod engines;

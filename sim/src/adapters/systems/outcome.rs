@@ -37,6 +37,7 @@ pub(crate) fn outcome(scenario: &DrillSpec, engine: &str, mut record: Record) ->
         steps,
         ineffective,
         at_points,
+        is_stack: scenario.is_stack(),
         ..Wording::default()
     };
     let recording = recording(scenario, &mut record);

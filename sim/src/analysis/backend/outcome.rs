@@ -49,6 +49,8 @@ pub struct Wording {
     pub ineffective: Vec<StepText>,
     /// The positions of the steps that wait for one kind of request or of file.
     pub(crate) at_points: Vec<usize>,
+    /// Whether the file describes services, and not a cluster of equal nodes.
+    pub(crate) is_stack: bool,
     /// What else the back end shows of the run, ready to print.
     pub sections: String,
     /// Whether the back end marks [landmarks](crate::model::record::EventKind::Landmark), so that a long timeline has an outline.

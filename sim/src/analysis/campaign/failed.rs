@@ -119,6 +119,9 @@ pub struct Found {
     /// The interleaving that shows a race.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) race: Option<ShownRace>,
+    /// Whether its explanation is saved beside it.
+    #[serde(skip)]
+    pub(crate) is_explained: bool,
     /// Where the code of a test has panicked.
     #[serde(skip)]
     pub(crate) panic_place: Option<String>,

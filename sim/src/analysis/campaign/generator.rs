@@ -3,6 +3,7 @@
 use std::ops::Deref;
 use std::path::Path;
 use std::sync::Arc;
+use std::time::Duration;
 
 use firedrill_world::HostIx;
 
@@ -32,6 +33,14 @@ pub trait Draws: Drills + Send + Sync {
     fn tester<'a>(&'a self, stop: &'a Stop) -> Tester<'a, Self::Drill> {
         Box::new(|seed, drill, _| self.test(seed, drill, false, stop))
     }
+
+    /// The nominal cost of a run of programs with its set-up. `None` unless a survey has shown that they come up.
+    fn survey_cost(&self) -> Option<Duration> {
+        None
+    }
+
+    /// Plays the negative controls. The table of a report counts cells as survived that may not be judged, until this has been called.
+    fn judge_by_controls(&self, _report: &mut Report, _stop: &Stop) {}
 
     /// The options of the campaign.
     fn options(&self) -> &FuzzOptions;
@@ -119,6 +128,14 @@ pub trait Generator: Send + Sync {
 
     /// Plays such drills, by place and seed. The last argument has the sets of faults that will probably follow.
     fn prober<'a>(&'a self, stop: &'a Stop) -> Prober<'a>;
+
+    /// As [`Draws::survey_cost`].
+    fn survey_cost(&self) -> Option<Duration> {
+        None
+    }
+
+    /// As [`Draws::judge_by_controls`].
+    fn judge_by_controls(&self, _report: &mut Report, _stop: &Stop) {}
 
     /// As [`Draws::options`].
     fn options(&self) -> &FuzzOptions;
@@ -234,6 +251,14 @@ where
             let drill = without(faults).filter(|_| !stop.is_due())?;
             test(seed, &drill, &mut guesses.iter().filter_map(without)).ok()
         })
+    }
+
+    fn survey_cost(&self) -> Option<Duration> {
+        self.0.survey_cost()
+    }
+
+    fn judge_by_controls(&self, report: &mut Report, stop: &Stop) {
+        self.0.judge_by_controls(report, stop);
     }
 
     fn options(&self) -> &FuzzOptions {

@@ -12,9 +12,10 @@ use crate::model::ordering::OrderByKey;
 use crate::model::record::basis::FAULTS;
 use crate::model::scenario::{FuzzOptions, MEETS_WORK, MustJudge};
 use crate::model::text::say::counted;
-use crate::running::fuzz::{Age, CellPlan, Control, Rota};
+use crate::running::fuzz::{Age, CellPlan, Rota};
 
 mod caveats;
+mod controls;
 
 /// An identity that quotes a varying message would otherwise save a drill for each seed.
 const EXAMPLES_MAX: usize = 8;
@@ -37,7 +38,7 @@ pub(crate) struct Survival {
     pub(crate) shortened_to_us: Option<u64>,
     /// The dependencies without steady requests in the survey.
     pub(crate) unused: Vec<String>,
-    /// The negative controls that were played before the drills.
+    /// The negative controls that were played.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) controls: Vec<ControlResult>,
     /// The services that may lose their data, according to the file.
@@ -134,6 +135,7 @@ enum Doubt {
     EndedEarly,
     OtherFailure,
     NoWitness,
+    NoControl,
     SharedVolume,
 }
 
@@ -187,6 +189,9 @@ impl Doubt {
             Self::NoWitness => {
                 return cell.unnoticed.as_ref().map(ControlResult::describe).unwrap_or_default();
             }
+            Self::NoControl => {
+                "the campaign ended before it had tested whether the checks notice lost data and hangs"
+            }
             Self::SharedVolume => {
                 let host = cell.spared_sharer.as_deref().unwrap_or_default();
                 return format!(
@@ -205,6 +210,7 @@ impl Doubt {
                 | Self::UnaskedService
                 | Self::EndedEarly
                 | Self::NoWitness
+                | Self::NoControl
                 | Self::SharedVolume
         )
     }
@@ -217,8 +223,11 @@ pub(crate) struct Counts {
     /// How many of the survived drills had a service that exited by itself.
     pub(crate) with_exit: u64,
     pub(crate) failed: u64,
-    /// Those that failed in a way that `known` names.
+    /// Those that failed in a way that `known` names, or after a fault for which the file has not asked.
     pub(crate) known: u64,
+    /// How many of the known drills are of the second kind.
+    #[serde(default)]
+    pub(crate) optional: u64,
     /// Those with a wrong effect on a service without a `delivery`.
     #[serde(default)]
     pub(crate) reported: u64,
@@ -255,8 +264,8 @@ impl Counts {
     pub(crate) const fn standing(self) -> Standing {
         match self {
             Self { failed: 1.., .. } => Standing::Failed,
-            Self { known: 1.., .. } => Standing::Known,
-            Self { reported: 1.., .. } => Standing::Reported,
+            Self { known, optional, .. } if known > optional => Standing::Known,
+            Self { reported: 1.., .. } | Self { optional: 1.., .. } => Standing::Reported,
             Self { survived: 1.., .. } => Standing::Survived,
             Self { partly_tried: 1.., .. } => Standing::PartlyTried,
             Self { not_judged: 1.., .. } => Standing::NotJudged,
@@ -268,6 +277,7 @@ impl Counts {
     fn add(&mut self, tested: &Tested, doubt: Option<Doubt>) {
         if tested.basis.known.is_some() {
             self.known += 1;
+            self.optional += u64::from(tested.basis.is_optional);
             return;
         }
         if !tested.basis.outside.reported.is_empty() && doubt != Some(Doubt::OtherFailure) {
@@ -284,7 +294,7 @@ impl Counts {
         self.with_exit += u64::from(doubt.is_none() && attempt.has_given_up);
 
         // What the services did is known even where nothing looks at their data.
-        if matches!(doubt, None | Some(Doubt::NoWitness | Doubt::SharedVolume)) {
+        if matches!(doubt, None | Some(Doubt::SharedVolume)) {
             self.failed_requests += attempt.failed_requests;
             self.resumed_after_us = self.resumed_after_us.max(attempt.resumed_after_us);
         }
@@ -295,6 +305,7 @@ impl Counts {
         self.with_exit += other.with_exit;
         self.failed += other.failed;
         self.known += other.known;
+        self.optional += other.optional;
         self.reported += other.reported;
         self.inconclusive += other.inconclusive;
         self.not_judged += other.not_judged;
@@ -349,45 +360,17 @@ impl Cell {
 
         (!lines.is_empty()).then(|| lines.join("\n"))
     }
-
-    /// Why none of its drills can count as survived.
-    fn lack(&self) -> Option<Doubt> {
-        if self.unnoticed.is_some() {
-            Some(Doubt::NoWitness)
-        } else {
-            self.spared_sharer.as_ref().map(|_| Doubt::SharedVolume)
-        }
-    }
 }
 
 impl Survival {
-    /// `play` plays these controls, and returns their results.
-    pub(crate) fn of_programs(
-        rota: Rota<'_>,
-        play: impl FnOnce(BTreeSet<Control>) -> Vec<ControlResult>,
-    ) -> Self {
-        let plans = rota.cells();
-        let needed_by =
-            |plan: &CellPlan| if plan.obstacle.is_none() { rota.controls(plan) } else { Vec::new() };
-        let needed: Vec<_> = plans.iter().map(needed_by).collect();
-        let controls = play(needed.iter().flatten().flatten().cloned().collect());
-
-        let mut survival = Self::new(rota, &plans);
-        for (cell, lists) in survival.cells.iter_mut().zip(&needed) {
-            let unnoticed = |list: &Vec<Control>| {
-                let mut results = controls.iter().filter(|result| list.contains(&result.control));
-                if results.clone().any(|result| result.noticed) { None } else { results.next().cloned() }
-            };
-            cell.unnoticed = lists.iter().find_map(unnoticed);
-        }
-
+    /// The table of programs before any drill.
+    pub(crate) fn of_programs(rota: Rota<'_>, plans: &[CellPlan]) -> Self {
         Self {
             shortened_to_us: rota.shortening_limit().map(micros),
             unused: rota.unused_dependencies(),
             disposable: rota.disposable_services(),
             age: rota.survey.and_then(|survey| survey.age.clone()),
-            controls,
-            ..survival
+            ..Self::new(rota, plans)
         }
     }
 
@@ -404,7 +387,7 @@ impl Survival {
         if unjudged > 0 && (self.require_judged || self.must_judge == MustJudge::Played) {
             return Some(format!(
                 "{} could not be judged, and the file has `{key}`",
-                counted(unjudged, "cell")
+                counted(unjudged, "situation")
             ));
         }
         if !has_all_seeds {
@@ -431,7 +414,7 @@ impl Survival {
             | Standing::PartlyTried => false,
         };
         (is_lacking && self.must_judge != MustJudge::Nothing).then(|| {
-            "no cell was judged; follow the notes below the table, or write `must_judge = \"nothing\"` in [fuzz]".to_owned()
+            "no situation was judged; follow the notes above, or write `must_judge = \"nothing\"` in [fuzz]".to_owned()
         })
     }
 
@@ -440,7 +423,11 @@ impl Survival {
         let is_unplayed = |cell: &&Cell| cell.obstacle.is_none() && cell.counts == Counts::default();
         let unplayed = self.cells.iter().filter(is_unplayed).count();
         (unplayed > 0).then(|| {
-            format!("{} got no drill, as a round has {} seeds", counted(unplayed, "cell"), self.round)
+            format!(
+                "{} got no drill, as trying all takes {} seeds",
+                counted(unplayed, "situation"),
+                self.round
+            )
         })
     }
 
@@ -494,9 +481,7 @@ impl Survival {
         }
 
         let Some(attempt) = &tested.attempt else {
-            let has_no_witness =
-                !self.controls.is_empty() && self.controls.iter().all(|result| !result.noticed);
-            let doubt = Doubt::of(tested).or(has_no_witness.then_some(Doubt::NoWitness));
+            let doubt = Doubt::of(tested);
             return if has_failed { self.mixed.failed += 1 } else { self.mixed.add(tested, doubt) };
         };
 
@@ -510,7 +495,7 @@ impl Survival {
         }
 
         let cell = &mut self.cells[attempt.cell];
-        let doubt = Doubt::of(tested).or(cell.lack());
+        let doubt = Doubt::of(tested).or(cell.spared_sharer.as_ref().map(|_| Doubt::SharedVolume));
         cell.counts.add(tested, doubt);
         if tested.basis.known.is_none() && tested.basis.outside.reported.is_empty() {
             cell.doubts.extend(doubt);

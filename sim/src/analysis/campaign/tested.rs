@@ -174,6 +174,7 @@ impl Tested {
     /// Turns its failure into one that a campaign counts like a known one, and reports with an example.
     pub(super) fn only_reported(mut self, faults: &FaultSet) -> Self {
         self.basis.known = Some(format!("optional: {}", KnownFailure::text_for(&self.identity, faults)));
+        self.basis.is_optional = true;
         self.basis.failed_request = None;
         self.optional_failure = Some(format!("after {faults}: {}", self.identity));
         Self { failure: None, void: None, ..self }

@@ -73,8 +73,7 @@ pub(crate) fn anchor<S: Driver>(
         search.best = plain;
     }
 
-    let has_requests =
-        small.stack.as_ref().is_some_and(|stack| !stack.built_in.is_empty() && stack.has_one_client());
+    let has_requests = has_requests(small);
     for samples in SAMPLES {
         search.samples = samples;
         search.score = search.sample(&search.finished(&search.best), 0).0;
@@ -101,6 +100,78 @@ pub(crate) fn anchor<S: Driver>(
 
     let best = search.finished(&search.best);
     (best.to_toml("") != small.to_toml("")).then_some(best)
+}
+
+/// A drill whose faults are tied to their requests, and that fails in the same way. `None` if that is not worth three runs, or passes.
+///
+/// This prepares shrinking. A step that counts calls from a moment hits another call once an earlier step is gone, so it seems to need
+/// all of them, and the load before them. Each later run of the search would pay for that.
+pub(crate) fn tie_before_shrinking<S: Driver>(
+    pool: &Pool<S>,
+    drill: &DrillSpec,
+    stop: &Stop,
+) -> Option<DrillSpec> {
+    if !has_requests(drill) || !drill.steps.iter().any(can_be_tied) {
+        return None;
+    }
+    let first = pool.play(&RunRequest::new(drill.clone()), stop).ok()?;
+    let wanted = Wanted::of(drill, &first).filter(|_| first.cost.is_expensive())?;
+
+    let traces = Traces::of(pool, drill, stop)?;
+    let mut tied = drill.clone();
+    let mut is_changed = false;
+    for index in (0..drill.steps.len()).filter(|index| can_be_tied(&drill.steps[*index])) {
+        is_changed |= traces.tie_step(&mut tied, index);
+    }
+    if !is_changed || !is_valid(&tied, &pool.system.own_dialect()) {
+        return None;
+    }
+
+    let record = pool.play(&RunRequest::new(tied.clone()), stop).ok()?;
+    wanted.is_by_its_cause(&tied, &record).then_some(tied)
+}
+
+/// Whether one built-in client sends all requests, so that each call has at most one request in flight.
+fn has_requests(drill: &DrillSpec) -> bool {
+    drill.stack.as_ref().is_some_and(|stack| !stack.built_in.is_empty() && stack.has_one_client())
+}
+
+fn can_be_tied(step: &Step<Trigger>) -> bool {
+    let is_repair =
+        step.action.args.targets().any(|target| *target == Target::DOWN) || step.action.is_plain_restart();
+    let is_tied = Breakpoint::of_step(step).is_some_and(|point| point.filter.during.is_some());
+    !is_repair && !is_tied && !matches!(step.start, Start::AfterStep(..))
+}
+
+/// The calls of a drill, with its steps and without them.
+struct Traces {
+    faulty: Record,
+    calm: Record,
+}
+
+impl Traces {
+    fn of<S: Driver>(pool: &Pool<S>, drill: &DrillSpec, stop: &Stop) -> Option<Self> {
+        let trace = |drill| {
+            let request = RunRequest::new(drill).with(Options { trace: true, ..Options::default() });
+            pool.play(&request, stop).ok()
+        };
+        Some(Self { faulty: trace(drill.clone())?, calm: trace(without_steps(drill, |_| false))? })
+    }
+
+    /// Ties a step to the request that it struck. Returns whether there was one.
+    fn tie_step(&self, drill: &mut DrillSpec, index: usize) -> bool {
+        let Some(firing) = self.faulty.firings.iter().find(|firing| firing.step == StepIx(index)) else {
+            return false;
+        };
+        let found = tie(&drill.steps[index], firing.at.as_micros(), &self.faulty.calls, &self.calm.calls);
+        let Some(Tie { breakpoint, delay }) = found else { return false };
+
+        // The later steps keep their distance from the moment at which this one has fired.
+        drill.steps[index].start = Start::At(firing.at.since(Instant::ZERO));
+        wait_for(drill, index, Trigger::Breakpoint(breakpoint.clone()));
+        drill.steps[index].start = Start::AfterEvent(Trigger::Breakpoint(breakpoint), delay);
+        true
+    }
 }
 
 /// How many samples have to fail with an edit.
@@ -133,41 +204,16 @@ struct Search<'a, S> {
 impl<S: Driver> Search<'_, S> {
     /// Ties each fault to a request, unless fewer samples fail then.
     fn tie_steps(&mut self, pool: &Pool<S>) {
-        let stop = self.stop;
-        let trace = |drill| {
-            let request = RunRequest::new(drill).with(Options { trace: true, ..Options::default() });
-            pool.play(&request, stop).ok()
-        };
-
         for index in 0..self.best.steps.len() {
-            let step = self.best.steps[index].clone();
-            let is_repair = step.action.args.targets().any(|target| *target == Target::DOWN)
-                || step.action.is_plain_restart();
-            let is_tied = Breakpoint::of_step(&step).is_some_and(|point| point.filter.during.is_some());
-            if is_repair || is_tied || matches!(step.start, Start::AfterStep(..)) {
+            if !can_be_tied(&self.best.steps[index]) {
                 continue;
             }
 
-            let drill = self.finished(&self.best);
-            let Some((traced, calm)) = trace(drill.clone()).zip(trace(without_steps(&drill, |_| false)))
-            else {
-                return;
-            };
-            let Some(firing) = traced.firings.iter().find(|firing| firing.step == StepIx(index)) else {
-                continue;
-            };
-            let Some(Tie { breakpoint, delay }) =
-                tie(&step, firing.at.as_micros(), &traced.calls, &calm.calls)
-            else {
-                continue;
-            };
-
-            self.try_edit(self.score, |drill| {
-                // The later steps keep their distance from the moment at which this one has fired.
-                drill.steps[index].start = Start::At(firing.at.since(Instant::ZERO));
-                wait_for(drill, index, Trigger::Breakpoint(breakpoint.clone()));
-                drill.steps[index].start = Start::AfterEvent(Trigger::Breakpoint(breakpoint), delay);
-            });
+            let Some(traces) = Traces::of(pool, &self.finished(&self.best), self.stop) else { return };
+            let mut tied = self.best.clone();
+            if traces.tie_step(&mut tied, index) {
+                self.try_edit(self.score, |drill| *drill = tied);
+            }
         }
     }
 

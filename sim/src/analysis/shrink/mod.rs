@@ -22,7 +22,7 @@ mod tie;
 mod tree;
 pub mod values;
 
-pub(crate) use self::anchor::anchor;
+pub(crate) use self::anchor::{anchor, tie_before_shrinking};
 pub(crate) use self::cause::{Symptoms, Wanted, has_failure, missed_subjects, symptoms};
 pub use self::search::{Search, minimize};
 pub use self::tree::{Edit, Part, Shape, Stage, Tree};

@@ -91,7 +91,8 @@ pub fn shorter_gaps<T: Scripted>(scenario: &T) -> Vec<Part<T>> {
     (0..scenario.moments().len()).rev().map(part).collect()
 }
 
-/// The same in one to four runs for each gap, where a binary search takes about eight.
+/// The same in one to four runs for each gap, where a binary search takes about eight. The first gap comes first: it is usually only
+/// load before the first fault, which every further run would repeat.
 pub(super) fn coarser_gaps<T: Scripted>(scenario: &T) -> Vec<Part<T>> {
     const LENGTHS_S: [u64; 4] = [1, 3, 10, 30];
 
@@ -107,7 +108,7 @@ pub(super) fn coarser_gaps<T: Scripted>(scenario: &T) -> Vec<Part<T>> {
         })
     };
     let part = |rank| Part::Edits(LENGTHS_S.map(|seconds| edit(rank, Duration::from_secs(seconds))).into());
-    (0..scenario.moments().len()).rev().map(part).collect()
+    (0..scenario.moments().len()).map(part).collect()
 }
 
 fn set_gap(scenario: &mut impl Scripted, rank: usize, new_length: Duration) {

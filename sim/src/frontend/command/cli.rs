@@ -254,6 +254,9 @@ pub(crate) struct FuzzArgs {
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub(crate) format: Format,
+    /// Show the whole table of situations or promises, and the statistics
+    #[arg(long, short)]
+    pub(crate) verbose: bool,
     /// Where, how long and how many at a time.
     #[command(flatten)]
     pub(crate) campaign: CampaignArgs,
@@ -279,6 +282,9 @@ pub(crate) struct MergeArgs {
     /// Output format
     #[arg(long, value_enum, default_value_t = Format::Text)]
     pub(crate) format: Format,
+    /// Show the whole table of situations or promises, and the statistics
+    #[arg(long, short)]
+    pub(crate) verbose: bool,
     /// Also write an HTML report
     #[arg(long, value_name = "FILE")]
     pub(crate) report: Option<PathBuf>,

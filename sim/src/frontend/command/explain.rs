@@ -12,11 +12,13 @@ use super::played::Played;
 use super::seeds::single_run;
 use super::text::{self, Detail, Page};
 use super::{files, json, look};
-use crate::analysis::backend::{Focus, Halt, Head, Play};
+use crate::adapters::interface::Backend;
+use crate::analysis::backend::{Drill, Focus, Halt, Head, Play};
 use crate::model::exit::Exit;
 use crate::output::terminal;
 use crate::output::terminal::style::{BAD, FAINT, GOOD, STRONG, paint};
 use crate::output::terminal::wrap::hanging;
+use crate::running::stop::Stop;
 
 /// Runs the drill that the arguments name and tells its story.
 pub(super) fn explain(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
@@ -133,6 +135,23 @@ fn tell(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
     )?;
     text::void(&played).map_or(Ok(()), |void| write!(err, "{void}"))?;
     end(context, &played)
+}
+
+/// The story of a finding, for a file. It leaves out which steps the failure needs, as shrinking has shown that.
+///
+/// `None` if `stop` is due first, or if the run does not repeat.
+pub(super) fn explanation(backend: &dyn Backend, drill: &dyn Drill, stop: &Stop) -> Option<String> {
+    let how = Play { story: true, stop: stop.clone(), ..Play::default() };
+    let (outcome, story) = drill.explain(&how).ok()?;
+    if stop.is_due() || story.second_digest != Some(outcome.record.digest) {
+        return None;
+    }
+
+    let played = Played::judge(backend.name(), drill.head(), &drill.demands(), outcome, None);
+    let cells = terminal::cells();
+    let reasons = Page { played: &played, detail: Detail::Reasons, cells };
+    let text = format!("{}{reasons}{}", text::header(&played, cells), story.text);
+    Some(anstream::adapter::strip_str(&text).to_string())
 }
 
 /// Runs the drill that the arguments name and writes its page.

@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::called::{self, is_test};
+use super::explain::explanation;
 use super::folder::Folder;
 use super::text;
 use crate::adapters::interface::Backend;
@@ -21,6 +22,7 @@ use crate::analysis::shrink::Symptoms;
 use crate::model::file::refusal;
 use crate::model::outcome::Failure;
 use crate::model::record::identity;
+use crate::model::scenario::stack::SETUP;
 use crate::model::scenario::{FaultSet, FindingOptions, with_backend};
 use crate::output::terminal::style::{FAINT, paint};
 use crate::running::pool::side_by_side;
@@ -51,6 +53,8 @@ pub(super) struct Findings<'a> {
     interrupt: Stop,
     /// Whether only the first cause of each failure is shrunk.
     shrinks_one_cause: bool,
+    /// The files of the real machine that a finding has read, once one has failed again in a run from the start.
+    repeated_with: Option<Vec<String>>,
 }
 
 /// What the analysis of one failure has found.
@@ -80,7 +84,12 @@ impl<'a> Findings<'a> {
             jobs,
             interrupt,
             shrinks_one_cause: false,
+            repeated_with: None,
         }
+    }
+
+    pub(super) fn files_of_repeated_finding(&self) -> Option<Vec<String>> {
+        self.repeated_with.clone()
     }
 
     /// Merges the failures of each assertion, and has only one finding shrunk for it.
@@ -331,10 +340,20 @@ impl<'a> Findings<'a> {
         // An artifact of the cluster is known by its settings.
         if is_foreign && let Some(artifact) = &mut artifact {
             artifact.scenario = with_backend(&artifact.scenario, self.backend.name());
+            if identity::rule(&failed.failure) != SETUP.name {
+                self.repeated_with = Some(artifact.files.keys().cloned().collect());
+            }
         }
 
         let wanted = campaign::name(self.generator, report, found.seed, &failed.failure);
+        let is_recorded = artifact.is_some();
         self.folder.finish(&wanted, &mut found, artifact);
+
+        // Other systems start at once, so `explain` costs their users nothing.
+        let may_explain = is_recorded && drill.inspected().is_some() && !is_test() && !stop.is_due();
+        if may_explain && let Some(text) = explanation(self.backend, &*drill, stop) {
+            found.is_explained = self.folder.write_new(&found.name, "txt", &text);
+        }
         Ok(found)
     }
 

@@ -86,6 +86,15 @@ impl<'a> Folder<'a> {
         }
     }
 
+    /// The same for a name that users may choose for a file of their own. Returns whether the file now has this text.
+    pub(super) fn write_new(&mut self, name: &str, extension: &str, text: &str) -> bool {
+        let path = self.file(name, extension);
+        if !path.exists() {
+            self.write(name, extension, text);
+        }
+        fs::read_to_string(path).is_ok_and(|written| written == text)
+    }
+
     /// Gives up a reserved name.
     pub(super) fn release(&self, name: &str) {
         if !self.lost.contains(name) {

@@ -9,21 +9,20 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::called::name;
 use super::cases::{self, CampaignResult, Demand};
 use super::cli::FuzzArgs;
 use super::context::Context;
+use super::determinism::{self, Sample};
 use super::findings::Findings;
 use super::folder::Placeholder;
 use super::pace::{Hangs, Meter};
 use super::warnings::{LiveLines, is_under_test_harness};
 use super::{files, text};
 use crate::adapters::interface::{Backend, Request};
-use crate::analysis::backend::{ChangedFiles, Halt, Outcome, Play, Source};
+use crate::analysis::backend::{ChangedFiles, Halt, Source};
 use crate::analysis::campaign::{self, Failed, Generator, Plan, Progress, Report, Wish};
-use crate::analysis::replay::{self, Comparison};
 use crate::model::exit::Exit;
-use crate::model::record::Record;
+use crate::model::record::identity;
 use crate::model::scenario::stack::SETUP;
 use crate::model::scenario::{KnownFailure, USUAL_SEEDS};
 use crate::model::seeds::{Seeds, Shard};
@@ -40,6 +39,12 @@ const FAILED_TEST_GOES_ON: Duration = Duration::from_secs(10);
 /// Both of these under the test harness, where somebody waits for the first finding. The second is for each assertion that fails.
 const HARNESS_GOES_ON: Duration = Duration::from_secs(2);
 const HARNESS_SHRINKS_FOR: Duration = Duration::from_secs(16);
+
+/// The phases of a campaign of programs, as its progress names them.
+const SURVEY: &str = "starting the programs, and watching them without faults";
+const DRILLS: &str = "injecting faults";
+const CONTROLS: &str = "testing whether the checks notice lost data and hangs";
+const DETERMINISM: &str = "testing whether a run repeats exactly";
 
 /// Plays the campaign that the arguments describe.
 pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, Halt> {
@@ -77,9 +82,10 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
         like.as_ref().is_some_and(|like| crate::analysis::backend::names_program(&like.table()));
     let _folder = has_programs.then(|| Placeholder::create(&options.keep));
     let shows_progress = has_programs && !options.quiet;
-    let generator = progress::shown(shows_progress.then_some("survey and controls"), || {
-        backend.generator(request, context.err)
-    })?;
+    let phase = |name| shows_progress.then_some(name);
+    let survey_began = now();
+    let generator = progress::phase(phase(SURVEY), || backend.generator(request, context.err))?;
+    let survey_took = survey_began.elapsed();
     let usual = generator.seeds_of_file().unwrap_or(if backend.is_foreign() { USUAL_SEEDS } else { 2_000 });
     let seeds = match args.crash_points {
         true => crash_points(generator.report().crash_points(), args.seeds)?,
@@ -108,11 +114,23 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
         stop: context.stop.clone(),
     };
     let checked_at = wall_now();
-    let repeated = progress::shown(shows_progress.then_some("determinism check"), || {
-        repeats(backend, &*generator, &plan)
-    });
-    let played = repeated.and_then(|Sample { cost: drill_takes, files }| {
-        plan.budget = plan.budget.map(|budget| budget.saturating_sub(began.elapsed()));
+    // The check repeats the set-up of programs, and nobody should wait for that before the first drill.
+    let is_deferred = generator.survey_cost().is_some();
+    let checked = match backend.is_foreign() {
+        true if is_deferred => Ok(None),
+        true => progress::phase(phase(DETERMINISM), || determinism::check_before(&*generator, &plan)),
+        false => Ok(Some(Sample::default())),
+    };
+
+    let played = checked.and_then(|mut sample| {
+        let cost = sample.as_ref().map(|sample| sample.cost).or(generator.survey_cost());
+        let drill_takes = cost.unwrap_or(plan.budget.unwrap_or_default() / 8);
+
+        // The controls and the check take about twice as long as the survey.
+        let reserved =
+            |budget: Duration| if is_deferred { (survey_took * 2).min(budget / 3) } else { Duration::ZERO };
+        plan.budget = plan.budget.map(|budget| budget.saturating_sub(began.elapsed() + reserved(budget)));
+
         let mut findings = Findings::new(
             backend,
             &*generator,
@@ -121,10 +139,14 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
             options.jobs(),
             context.stop.clone(),
         );
-        let mut report = play(context, backend, &generator, &plan, args, &mut findings)?;
-        let demand =
-            if context.stop.is_due() && !report.complete { Demand::Interrupted } else { Demand::ItsShards };
-        report.interrupted.extend((demand == Demand::Interrupted).then_some(shard));
+        let mut report = progress::phase(phase(DRILLS), || {
+            play(context, backend, &generator, &plan, args, &mut findings)
+        })?;
+        let mut is_interrupted = context.stop.is_due() && !report.complete;
+        let is_wanted = !context.stop.is_due() && (report.failures.is_empty() || !plan.fail_fast);
+        progress::phase(phase(CONTROLS).filter(|_| is_wanted), || {
+            judge_by_controls(&*generator, &plan, &mut report)
+        });
         if backend.is_foreign() || !report.follows_seeds() {
             show_hung(&*generator, &report, context.err)?;
         }
@@ -152,6 +174,18 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
 
         let progress: &mut dyn Write = if options.quiet { &mut io::sink() } else { context.err };
         findings.analyse(&mut report, &budget, progress)?;
+
+        // A finding that has failed again from a new set-up needs no further proof, unless it is about to be accepted.
+        let repeated = findings.files_of_repeated_finding().filter(|_| !args.accept);
+        if sample.is_none() && repeated.is_none() && !has_hung(&report) {
+            let name = phase(DETERMINISM).filter(|_| !context.stop.is_due());
+            sample = progress::phase(name, || determinism::check_after(&*generator, &plan, &report))?;
+            is_interrupted |= sample.is_none() && report.failures.is_empty();
+        }
+        let demand = if is_interrupted { Demand::Interrupted } else { Demand::ItsShards };
+        report.interrupted.extend(is_interrupted.then_some(shard));
+
+        let files = sample.map(|sample| sample.files).or(repeated).unwrap_or_default();
         report.changed_files = ChangedFiles::since(checked_at, files.into_iter());
         findings.keep_unchecked(&mut report);
         findings.keep_tolerated(&mut report);
@@ -170,7 +204,7 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
     }
     let folder = options.keep.to_string_lossy();
     let result = CampaignResult::new(backend, &report, demand, &folder, Some(&lost));
-    text::campaign::tell(&result, args.format, context.out, context.err)?;
+    text::campaign::tell(&result, args.format, args.verbose, context.out, context.err)?;
     args.report.iter().try_for_each(|to| files::put(to, &result.page()))?;
     let hurry = context
         .stop
@@ -243,43 +277,18 @@ fn crash_points(all: Option<u64>, asked: Option<Seeds>) -> Result<Seeds, String>
     }
 }
 
-/// What one run tells about the others of its campaign. It is empty if no run was needed.
-#[derive(Default)]
-struct Sample {
-    /// The nominal cost.
-    cost: Duration,
-    /// The files of the real machine that it read.
-    files: Vec<String>,
+/// Plays the negative controls, unless the user wants to see the failure at once.
+fn judge_by_controls(generator: &dyn Generator, plan: &Plan, report: &mut Report) {
+    let stop = plan.stop.within(None);
+    if has_hung(report) || report.totals.seeds == 0 || plan.fail_fast && !report.failures.is_empty() {
+        stop.now();
+    }
+    generator.judge_by_controls(report, &stop);
 }
 
-/// A campaign proves nothing unless its drills repeat.
-fn repeats(backend: &dyn Backend, generator: &dyn Generator, plan: &Plan) -> Result<Sample, Halt> {
-    let Some(seed) = plan.seed_at(generator, 0).filter(|_| backend.is_foreign()) else {
-        return Ok(Sample::default());
-    };
-    // Most of a budget is for the campaign itself.
-    let play = Play {
-        stop: plan.stop.within(plan.budget.map(|budget| budget / 4)),
-        may_reuse: true,
-        has_two_jobs: plan.jobs > 1,
-        ..Play::default()
-    };
-    match replay::replay(&*generator.drill(0, seed).0, None, &play) {
-        Ok((outcome, Comparison::NotDeterministic(difference))) => Err(text::parted(&outcome, &difference)),
-        // Every other seed would say the same.
-        Ok((Outcome { record: Record { violation: Some(broken), .. }, .. }, _))
-            if broken.oracle == SETUP.name =>
-        {
-            Err(format!("the stack does not come up: {}; `{} run` shows what it prints", broken.fact, name())
-                .into())
-        }
-        Ok((outcome, _)) => Ok(Sample {
-            cost: outcome.record.cost.setup + outcome.record.cost.drill,
-            files: outcome.recording.files.into_keys().collect(),
-        }),
-        Err(Halt::Stopped(_)) => Ok(Sample { cost: plan.budget.unwrap_or_default() / 8, files: Vec::new() }),
-        Err(halt) => Err(halt),
-    }
+/// Whether a drill has never ended. It still occupies its job, so a further run may wait for ever.
+fn has_hung(report: &Report) -> bool {
+    report.failures.iter().any(|failed| !failed.hung.is_empty())
 }
 
 /// Plays the seeds, and shows how it goes.
@@ -325,11 +334,14 @@ fn play(
             progress,
         );
         // A foreign node that is stuck keeps its core for good, and so would the next one.
-        let has_lost_a_core =
-            backend.is_foreign() && report.failures.iter().any(|failed| !failed.hung.is_empty());
+        let has_lost_a_core = backend.is_foreign() && has_hung(report);
+        // All seeds of a set-up would fail alike, and the determinism check then says why.
+        let never_came_up = report.failures.iter().any(|failed| {
+            identity::rule(&failed.failure) == SETUP.name && failed.seeds.len() as u64 == report.totals.seeds
+        });
         match hangs.look(running, backend.is_foreign()) {
             Some(seed) => Wish::Abandon { seed },
-            None if has_lost_a_core => Wish::Finish,
+            None if has_lost_a_core || never_came_up => Wish::Finish,
             None => Wish::GoOn,
         }
     };

@@ -56,7 +56,7 @@ pub(super) fn merge(context: &mut Context<'_>, args: &MergeArgs) -> Result<Exit,
 
     let folder = folder.to_string_lossy();
     let result = CampaignResult::new(backend, &report, Demand::EveryShard, &folder, None);
-    text::campaign::tell(&result, args.format, context.out, context.err)?;
+    text::campaign::tell(&result, args.format, args.verbose, context.out, context.err)?;
     args.report.iter().try_for_each(|to| files::put(to, &result.page()))?;
     if let Some(missing) = result.missing() {
         writeln!(context.err, "{}: {missing}", paint(BAD, "incomplete"))?;

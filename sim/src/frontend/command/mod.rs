@@ -26,6 +26,7 @@ mod called;
 mod cases;
 mod cli;
 mod context;
+mod determinism;
 mod dispatch;
 mod explain;
 mod files;

@@ -7,14 +7,13 @@ use std::time::{Duration, Instant};
 use super::bar::{ProgressBar, bar};
 use crate::model::text::say::{count, span};
 use crate::running::drill::is_stuck;
+use crate::running::progress::LINE_EVERY;
 use crate::running::stall::Stall;
 use crate::running::stop::now;
 
 /// A seed that runs for longer than this hangs: the slowest drill takes seconds.
 const HANGS_AFTER: Duration = Duration::from_secs(180);
 const STUCK_AFTER: Duration = Duration::from_secs(20);
-/// Time between two progress lines when there is no terminal.
-pub(super) const LINE_EVERY: Duration = Duration::from_secs(10);
 
 /// How long each seed has been running.
 #[derive(Debug, Default)]
@@ -137,14 +136,14 @@ mod tests {
     #[test]
     fn without_a_terminal_progress_is_a_line_now_and_then() {
         let (mut meter, mut lines) =
-            (Meter { bar: None, ..Meter::new("seeds", 4_000, false, true) }, Vec::new());
-        for second in [1, 5, 10, 12, 21] {
-            meter.tell_at(Duration::from_secs(second), second * 100, usize::from(second > 20), &mut lines);
+            (Meter { bar: None, ..Meter::new("seeds", 9_000, false, true) }, Vec::new());
+        for second in [1, 15, 30, 32, 61] {
+            meter.tell_at(Duration::from_secs(second), second * 100, usize::from(second > 60), &mut lines);
         }
         let lines = String::from_utf8(lines).unwrap();
         assert_eq!(
             lines,
-            "  1,000 of 4,000 seeds, 100 a second\n  2,100 of 4,000 seeds, 100 a second, 1 failed\n"
+            "  3,000 of 9,000 seeds, 100 a second\n  6,100 of 9,000 seeds, 100 a second, 1 failed\n"
         );
     }
 }

@@ -19,6 +19,7 @@ use crate::analysis::backend::{Halt, Play};
 use crate::model::clients;
 use crate::model::exit::Exit;
 use crate::model::file::{Found, has_extension};
+use crate::model::record::Conclusion;
 use crate::model::text::say::count;
 use crate::output::results::{self, Format, RULES};
 use crate::output::terminal;
@@ -245,7 +246,13 @@ impl<'b> Teller<'_, 'b> {
                     )?;
                 }
                 if in_full {
-                    write!(out, "{}", page(if args.verbose { Detail::Whole } else { Detail::Folded }))?;
+                    let is_brief = played.conclusion == Conclusion::Pass && played.outcome.wording.is_stack;
+                    let detail = match args.verbose {
+                        true => Detail::Whole,
+                        false if is_brief => Detail::Brief,
+                        false => Detail::Folded,
+                    };
+                    write!(out, "{}", page(detail))?;
                 } else if !(passed && args.quiet && !self.alone) {
                     write!(out, "{}", Line { played, name_cells: self.name_cells })?;
                     if let Some(seeds) = all_pass {

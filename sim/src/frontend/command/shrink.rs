@@ -10,7 +10,7 @@ use super::cli::ShrinkArgs;
 use super::context::Context;
 use super::files;
 use super::findings::{stages, usual_allowance};
-use super::pace::LINE_EVERY;
+
 use super::seeds::single_run;
 use super::shell::quoted;
 use crate::analysis::backend::{Ended, Halt, Play, Shrink, Shrunk, Size};
@@ -19,6 +19,7 @@ use crate::model::exit::Exit;
 use crate::model::scenario::with_backend;
 use crate::model::text::say::counted;
 use crate::output::terminal::style::{FAINT, STRONG, paint};
+use crate::running::progress::LINE_EVERY;
 use crate::running::stop::{Allowance, Stop, now};
 
 /// The longest name of a scenario.

@@ -209,7 +209,7 @@ mod tests {
 
     #[test]
     fn a_copied_binary_has_no_target_directory() {
-        assert_eq!(target_directory(Path::new("/home/a/b/c/out/suite")), None);
+        assert_eq!(target_directory(Path::new("/opt/a/b/c/out/suite")), None);
         assert_eq!(target_directory(Path::new("/p/target/debug/examples/kv")), Some(Path::new("/p/target")));
     }
 }

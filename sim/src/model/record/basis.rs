@@ -15,6 +15,8 @@ use crate::model::text::say::{Fact, count as grouped};
 use crate::model::verdict::split_request;
 use crate::model::verdict::{Cause, Evidence, Ruling, Waivers, judge};
 
+pub(crate) mod brief;
+
 /// The label of a warning.
 pub(crate) const WARNING: &str = "warning";
 /// The label of a check that did not run.
@@ -44,6 +46,9 @@ pub struct Basis {
     /// The failure of `known` in `[fuzz]` that ended the run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) known: Option<String>,
+    /// Whether that failure needed a fault for which the file has not asked. The user has then never accepted it.
+    #[serde(skip)]
+    pub(crate) is_optional: bool,
     /// For a failure of `[visit]` or `[jobs]` in a campaign, the part of its identity that names the request.
     #[serde(skip)]
     pub(crate) failed_request: Option<String>,
@@ -304,6 +309,9 @@ pub(crate) struct Tally {
     pub(crate) properties: Properties,
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) known: BTreeMap<String, u64>,
+    /// The keys of `known` that are optional failures.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    optional: BTreeSet<String>,
     /// The entries of `known` that name no request, with the requests of the failures that they have matched.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub(crate) broad: BTreeMap<String, BTreeSet<String>>,
@@ -321,6 +329,7 @@ impl Tally {
         self.properties.merge(&basis.properties);
         self.incomplete += u64::from(basis.missed().is_some() || basis.known.is_some());
         basis.known.iter().for_each(|failure| count(&mut self.known, failure, 1));
+        self.optional.extend(basis.known.iter().filter(|_| basis.is_optional).cloned());
         if let Some((entry, request)) = basis.known.as_ref().zip(basis.failed_request.as_ref())
             && split_request(entry).1.is_none()
         {
@@ -355,7 +364,8 @@ impl Tally {
         let warnings = self.warnings(runs).map(|warning| (WARNING, warning));
         let rest =
             skipped.map(line(SKIPPED)).chain(warnings).chain(self.refused_calls.iter().map(line("refused")));
-        let known = self.known.iter().map(line("known"));
+        let label_of = |failure| if self.optional.contains(failure) { "reported" } else { "known" };
+        let known = self.known.iter().map(|entry| line(label_of(entry.0))(entry));
         let gave_up = self.gave_up.iter().map(line(GAVE_UP));
         checked
             .into_iter()
@@ -390,11 +400,19 @@ impl Tally {
 
     /// What a campaign without findings has shown.
     pub(crate) fn held(&self) -> String {
-        match self.known.values().sum() {
+        let optional: u64 = self.optional.iter().filter_map(|failure| self.known.get(failure)).sum();
+        let known = self.known.values().sum::<u64>() - optional;
+
+        let mut text = match known {
+            0 if optional > 0 => "no failure that the file forbids".to_owned(),
             0 if self.has_waived => "every invariant that was checked held".to_owned(),
             0 => "every invariant held".to_owned(),
             known => format!("no new failure; {} failed in a known way", grouped(known)),
+        };
+        if optional > 0 {
+            text += &format!("; {} failed after an optional fault", grouped(optional));
         }
+        text
     }
 
     pub(crate) fn merge(&mut self, other: &Self) {
@@ -405,6 +423,7 @@ impl Tally {
         merge(&mut self.warnings, &other.warnings);
         self.properties.merge(&other.properties);
         merge(&mut self.known, &other.known);
+        self.optional.extend(other.optional.iter().cloned());
         for (entry, requests) in &other.broad {
             self.broad.entry(entry.clone()).or_default().extend(requests.iter().cloned());
         }

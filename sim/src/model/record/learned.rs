@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::model::text::say::Fact;
+use crate::model::text::say::{Fact, counted};
 use crate::model::text::{Secrets, inert};
 
 const LABEL: &str = "learned";
@@ -167,6 +167,18 @@ impl Learned {
         lines.extend((!left_out.is_empty()).then(|| format!("left out: {}", left_out.join(", "))));
 
         lines.into_iter().map(|line| (LABEL, inert::line(&line))).collect()
+    }
+
+    /// All requests in one line.
+    pub(crate) fn summary(&self) -> String {
+        let writes = self.requests.iter().filter(|request| request.is_write).count();
+        let mut text =
+            format!("{}, with {}", counted(self.requests.len(), "request"), counted(writes, "write"));
+
+        if let left_out @ 1.. = self.left_out.iter().map(|(_, count)| count).sum::<usize>() {
+            text += &format!("; {left_out} more left out");
+        }
+        text + "; --verbose shows how each is checked"
     }
 
     /// What no drill of this visit can notice, for the report of a campaign.

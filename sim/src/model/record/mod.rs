@@ -6,7 +6,7 @@
 pub mod basis;
 mod broken;
 mod client_work;
-mod concession;
+pub(crate) mod concession;
 mod conclusion;
 mod event;
 mod expectation;

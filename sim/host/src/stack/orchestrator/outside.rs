@@ -186,8 +186,8 @@ impl Orchestration {
         for LearnedEffect { service, kind, tie, delivery, .. } in &effects {
             if *tie == Tie::None && delivery.is_some_and(|delivery| delivery != Delivery::BestEffort) {
                 let why = format!(
-                    "`{kind}` of {service} is not judged, as its calls cannot be tied to a write; let them carry a name or an id of \
-                     the write, or list the route in `no_effect`"
+                    "`{kind}` of {service} is not judged, as its calls cannot be tied to a write; if they carry a value of the \
+                     visit, list that in `fresh` of [visit]; if they change nothing, list the route in `no_effect`"
                 );
                 self.observations.push(Observation::Warning(OUTSIDE, why));
             }

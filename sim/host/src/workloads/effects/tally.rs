@@ -189,12 +189,15 @@ impl Group<'_> {
 
     /// Any call that may have taken effect is good enough for a write. Returns the writes that still lack one.
     fn lacking(&self) -> Vec<Cause> {
+        // A call during a write with an unknown outcome may be the late call of an acknowledged one, so only those compete.
         let mut causes = self.causes.clone();
+        causes.retain(|cause| cause.status == Status::Acknowledged);
+
         for &occurrence in self.calls.iter().filter(|it| self.may_have_delivered(**it)) {
             assign(&mut causes, occurrence, self.occurrences[occurrence].call.at);
         }
 
-        causes.retain(|cause| cause.status == Status::Acknowledged && cause.calls.len() < cause.quota);
+        causes.retain(|cause| cause.calls.len() < cause.quota);
         causes
     }
 

@@ -237,6 +237,15 @@ fn time_ties_nothing_when_users_overlap() {
     assert_eq!((tally.violations.len(), tally.unjudged), (0, vec![0]));
 }
 
+#[test]
+fn a_late_call_during_a_write_with_an_unknown_outcome_counts_for_the_acknowledged_one() {
+    let mut drill = Drill::learned(ANONYMOUS);
+    drill.write(FIRST, Acknowledged);
+    drill.write(FIRST + 1, Possible).call(FIRST + 1, Done);
+
+    assert_eq!(drill.violations(), []);
+}
+
 proptest! {
     /// Each write that has happened gets one call, however late.
     #[test]

@@ -2,19 +2,23 @@
 
 use std::time::Duration;
 
-use super::{Cell, ControlResult, Doubt, Standing, Survival};
+use super::{Cell, ControlResult, Counts, Doubt, Standing, Survival};
 use crate::model::text::say::{counted, time};
 use crate::running::fuzz::Age;
 
 impl Survival {
-    /// What limits the meaning of the whole table.
-    pub(crate) fn caveats(&self) -> Vec<String> {
-        const FAILURES_MIN: u64 = 5;
-
-        let mut caveats = Vec::new();
+    /// The drills of all cells. Those that are partly tried count as survived.
+    fn sum(&self) -> Counts {
         let mut all = self.mixed;
         self.cells.iter().for_each(|cell| all.merge(cell.counts));
         all.survived += all.partly_tried;
+        all
+    }
+
+    /// How far the search has come, and how to read the table.
+    pub(crate) fn statistics(&self) -> Vec<String> {
+        let mut caveats = Vec::new();
+        let all = self.sum();
 
         // A check that always fails has noticed nothing.
         let noticed: Vec<_> =
@@ -50,7 +54,25 @@ impl Survival {
             };
             caveats.push(format!("Pairs of faults: {tried} of {} were tried.{rest}", self.pairs));
         }
-        caveats.extend(self.age.iter().map(describe_age));
+        caveats.extend(self.age.iter().filter(|age| !is_cut_short(age)).map(describe_age));
+        if self.cells.iter().any(|cell| {
+            matches!(cell.counts.standing(), Standing::Survived | Standing::PartlyTried)
+                && cell.counts.with_exit > 0
+        }) {
+            caveats.push(
+                "In cells with an asterisk, a service exited by itself, and had to be started again."
+                    .to_owned(),
+            );
+        }
+        caveats
+    }
+
+    /// What limits the meaning of the whole table, and can be changed in the file.
+    pub(crate) fn limits(&self) -> Vec<String> {
+        const FAILURES_MIN: u64 = 5;
+
+        let all = self.sum();
+        let mut caveats = Vec::from_iter(self.age.iter().filter(|age| is_cut_short(age)).map(describe_age));
         if !self.disposable.is_empty() {
             caveats.push(format!(
                 "Lost data was not looked for in what is `disposable`: {}.",
@@ -62,18 +84,9 @@ impl Survival {
             caveats.push(format!("Long faults were shortened to fit the `time_limit` of {limit}; without one, they last over a minute."));
         }
         for service in &self.unused {
-            caveats.push(format!("No host sent steady requests to {service} in the survey, so its faults may have tested little."));
+            caveats.push(format!("No host sent steady requests to {service} in a run without faults, so its faults may have tested little."));
         }
 
-        if self.cells.iter().any(|cell| {
-            matches!(cell.counts.standing(), Standing::Survived | Standing::PartlyTried)
-                && cell.counts.with_exit > 0
-        }) {
-            caveats.push(
-                "In cells with an asterisk, a service exited by itself, and had to be started again."
-                    .to_owned(),
-            );
-        }
         let has_only_failures = |cell: &Cell| cell.doubts.iter().all(|doubt| *doubt == Doubt::OtherFailure);
         let are_all_failures = self.mixed.inconclusive == 0 && self.cells.iter().all(has_only_failures);
         if all.failed + all.inconclusive >= FAILURES_MIN && all.survived == 0 && are_all_failures {
@@ -83,6 +96,10 @@ impl Survival {
         }
         caveats
     }
+}
+
+const fn is_cut_short(age: &Age) -> bool {
+    age.failure.is_some() || age.ran_us == 0
 }
 
 fn describe_age(age: &Age) -> String {

@@ -4,7 +4,7 @@ use std::fmt::{self, Display};
 use std::io::{self, Write};
 use std::time::Duration;
 
-use super::page::publish_with;
+use super::page::{publish_with, write_facts};
 use super::verdict::HOW_TO_WAIVE;
 use crate::analysis::campaign::{Failed, Found, Gap, Report};
 use crate::frontend::command::called::{is_test, name};
@@ -26,12 +26,15 @@ use crate::output::terminal::wrap::{INDENT, hanging, labelled, width};
 pub(in crate::frontend::command) fn tell(
     result: &CampaignResult<'_>,
     format: Format,
+    is_verbose: bool,
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> io::Result<()> {
     let report = result.report;
+    // The harness shows this only for a test that fails, and takes no `--verbose`.
+    let is_verbose = is_verbose || is_under_test_harness();
     match format {
-        Format::Text => write!(out, "{}", Page { result, cells: terminal::cells() })?,
+        Format::Text => write!(out, "{}", Page { result, is_verbose, cells: terminal::cells() })?,
         Format::Json => {
             let campaign = json::Campaign { report, conclusion: result.conclusion };
             if result.is_foreign {
@@ -48,18 +51,65 @@ pub(in crate::frontend::command) fn tell(
     publish_with(format, &result.results(), &overview, out, err)
 }
 
-/// A campaign, reported in full.
+/// A campaign for a terminal.
 #[derive(Clone, Copy)]
 struct Page<'a> {
     result: &'a CampaignResult<'a>,
+    is_verbose: bool,
     cells: usize,
 }
 
 impl Display for Page<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (Self { result, cells }, report) = (*self, self.result.report);
+        let Self { result, is_verbose, cells } = *self;
+        let report = result.report;
+        let survival = result.survival();
+        let survival = survival
+            .map(|table| if is_under_test_harness() { table.without_list_of_failures() } else { table });
+        let promises = PromiseTable::new(&report.promises);
+        let findings = report.findings();
+
         writeln!(f, "{}", paint(STRONG, format!("fuzz {}", report.profile).trim_end()))?;
+        for failed in &findings {
+            self.failed(f, failed)?;
+
+            let shown = failed.found.as_ref().map(|found| found.seed);
+            let others: Vec<u64> = failed.seeds.iter().copied().filter(|seed| Some(*seed) != shown).collect();
+            survival
+                .iter()
+                .filter(|_| !is_verbose)
+                .try_for_each(|table| table.write_failures_of(f, &others))?;
+        }
+        self.other_problems(f)?;
+
         writeln!(f)?;
+        self.facts(f)?;
+        if is_verbose {
+            survival.iter().try_for_each(|table| table.write(f, cells))?;
+            promises.iter().try_for_each(|table| table.write(f, cells))?;
+            return self.verdict(f);
+        }
+
+        survival.iter().try_for_each(|table| table.write_counts(f, cells))?;
+        promises.iter().try_for_each(|table| table.write_counts(f, cells))?;
+        if survival.is_some() || promises.is_some() {
+            labelled(
+                f,
+                "details",
+                "--verbose shows the whole table, and --report FILE writes it as a page",
+                cells,
+            )?;
+        }
+        self.verdict(f)
+    }
+}
+
+impl Page<'_> {
+    /// What was played and checked.
+    fn facts(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { result, is_verbose, cells } = *self;
+        let report = result.report;
+
         let mut line = |label: &str, value: &str| labelled(f, label, value, cells);
         match report.crash_points() {
             Some(points) => line(
@@ -79,7 +129,12 @@ impl Display for Page<'_> {
         if let Some(guard) = &report.sabotage {
             line("sabotage", &format!("the guard {guard} is off"))?;
         }
-        line("played", &played(result))?;
+        match report.basis.idle_runs() {
+            idle @ 1.. if !is_verbose => {
+                line("played", &format!("{}; the faults of {} met no work", played(result), count(idle)))?
+            }
+            _ => line("played", &played(result))?,
+        }
         if report.storage.skipped > 0 {
             line(
                 "not played",
@@ -89,9 +144,20 @@ impl Display for Page<'_> {
                 ),
             )?;
         }
-        line("simulated", &simulated(report))?;
-        line("reached", &coverage(report))?;
-        report.basis.facts(report.totals.seeds).iter().try_for_each(|(label, value)| line(label, value))?;
+
+        let basis = if is_verbose {
+            line("simulated", &simulated(report))?;
+            line("reached", &coverage(report))?;
+            report.basis.facts(report.totals.seeds)
+        } else {
+            let mut facts =
+                report.basis.brief_facts(report.totals.seeds, !report.supervised_exits.0.is_empty());
+            facts.retain(|(_, text)| !self.missed_goals().contains(text));
+            facts
+        };
+        write_facts(f, basis, cells)?;
+
+        let mut line = |label: &str, value: &str| labelled(f, label, value, cells);
         report.describe_changed_files().iter().try_for_each(|warning| line("warning", warning))?;
         report.describe_cut_off().iter().try_for_each(|seeds| line("cut off", seeds))?;
         report.left_out.iter().try_for_each(|expect| line("left out", expect))?;
@@ -104,11 +170,24 @@ impl Display for Page<'_> {
             line("corpus", &format!("{of}{}", summary.corpus()))?;
             line("quiet", &summary.quiet())?;
         }
-        if let Some(busiest) = report.busiest.first().filter(|_| report.follows_seeds()) {
+        if let Some(busiest) = report.busiest.first().filter(|_| is_verbose && report.follows_seeds()) {
             let times = format!("{}.{} times", busiest.tenths / 10, busiest.tenths % 10);
             line("busiest", &format!("seed {}: {times} the events of an idle cluster", busiest.seed))?;
         }
-        report.findings().iter().try_for_each(|failed| self.failed(f, failed))?;
+        Ok(())
+    }
+
+    /// A campaign that a failure has ended could not reach everything, so it has none.
+    fn missed_goals(&self) -> &[String] {
+        let report = self.result.report;
+        if report.complete || report.failures.is_empty() { &report.missed } else { &[] }
+    }
+
+    /// What has gone wrong beside the findings.
+    fn other_problems(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { result, cells, .. } = *self;
+        let report = result.report;
+
         report.failures.iter().try_for_each(|failed| self.unexplained(f, failed))?;
         report.gaps().try_for_each(|(_, gap)| self.gap(f, gap))?;
         if report.failures.is_empty() && report.gaps().next().is_some() {
@@ -121,10 +200,9 @@ impl Display for Page<'_> {
                 .iter()
                 .try_for_each(|command| writeln!(f, "    {command}"))?;
         }
-        // A campaign that a failure has ended could not reach everything.
-        if !report.missed.is_empty() && (report.complete || report.failures.is_empty()) {
+        if !self.missed_goals().is_empty() {
             writeln!(f)?;
-            for goal in &report.missed {
+            for goal in self.missed_goals() {
                 writeln!(f, "  {} never reached: {goal}", paint(BAD, "✗"))?;
             }
         }
@@ -135,19 +213,9 @@ impl Display for Page<'_> {
             );
             writeln!(f, "\n  {}", hanging(&advice, 2, cells))?;
         }
-
-        if let Some(table) = result.survival() {
-            let table = if is_under_test_harness() { table.without_list_of_failures() } else { table };
-            table.write(f, cells)?;
-        }
-        if let Some(table) = PromiseTable::new(&report.promises) {
-            table.write(f, cells)?;
-        }
-        self.verdict(f)
+        Ok(())
     }
-}
 
-impl Page<'_> {
     /// One cause: the violation, the evidence, the faults that it needs, and what to do next.
     fn failed(&self, f: &mut fmt::Formatter<'_>, failed: &Failed) -> fmt::Result {
         let cells = self.cells;
@@ -217,6 +285,9 @@ impl Page<'_> {
         if found.cut_short {
             writeln!(f, "    {name} shrink {drill}{flags}")?;
         }
+        if let Some(story) = path("txt").filter(|_| found.is_explained) {
+            writeln!(f, "    {}{story}", paint(FAINT, "story     "))?;
+        }
         writeln!(f, "    {name} explain {drill}{flags}")?;
         if !found.unrecorded {
             writeln!(f, "    {name} replay {}", quoted(&artifact))?;
@@ -284,8 +355,9 @@ impl Page<'_> {
                     format!("; {} more cut off", report.cut_off.len())
                 };
                 let judged = report.survival.judged();
-                let mut cells = judged
-                    .map_or_else(String::new, |(judged, all)| format!("; {judged} of {all} cells judged"));
+                let mut cells = judged.map_or_else(String::new, |(judged, all)| {
+                    format!("; {judged} of {all} situations judged")
+                });
                 if let partly @ 1.. = report.survival.partly_tried() {
                     cells += &format!(", {partly} of them partly tried");
                 }

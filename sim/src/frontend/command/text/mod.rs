@@ -1,6 +1,7 @@
 //! Results for people: calm, aligned, and complete on a failure. They always have colours, and streams that do not support colours
 //! drop them.
 
+mod brief;
 pub(super) mod campaign;
 mod caret;
 pub(super) mod costs;

@@ -5,12 +5,14 @@ use std::fmt::{self, Display};
 use std::io::{self, Write};
 use std::time::Duration;
 
-use super::verdict;
+use super::{brief, verdict};
 use crate::frontend::command::played::Played;
 use crate::model::record::basis::Tally;
+use crate::model::record::basis::brief::ALLOWED;
+use crate::model::record::concession::GAVE_UP;
 use crate::model::record::{Conclusion, EventKind};
 use crate::model::text::inert;
-use crate::model::text::say::{self, count, span};
+use crate::model::text::say::{self, Fact, count, span};
 use crate::output::results::{self, Format, Results};
 use crate::output::terminal::style::{BAD, FAINT, GOOD, STRONG, paint, plural};
 use crate::output::terminal::timeline::{self, Fold};
@@ -51,6 +53,18 @@ pub(in crate::frontend::command) fn header(
     })
 }
 
+/// Writes the basis of a verdict. A guarantee that a run did without is explained, since it stands above a pass.
+pub(super) fn write_facts(f: &mut fmt::Formatter<'_>, facts: Vec<Fact>, cells: usize) -> fmt::Result {
+    for (label, value) in facts {
+        if label == GAVE_UP {
+            labelled(f, ALLOWED, &format!("the settings do not promise {value}"), cells)?;
+        } else {
+            labelled(f, label, &value, cells)?;
+        }
+    }
+    Ok(())
+}
+
 /// How much of a run is shown.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::frontend::command) enum Detail {
@@ -64,6 +78,8 @@ pub(in crate::frontend::command) enum Detail {
     Reasons,
     /// All but the header and the timeline.
     Seen,
+    /// For a stack that has passed: its faults, what was not checked, and the verdict.
+    Brief,
     /// Everything, with the timeline folded.
     Folded,
     /// Everything.
@@ -103,7 +119,12 @@ impl Page<'_> {
             Detail::Verdict if outcome.record.void.is_some() => {
                 timeline::write(f, story, Fold::USUAL, cells)?
             }
-            Detail::Basis | Detail::Conclusion | Detail::Verdict | Detail::Reasons | Detail::Seen => {}
+            Detail::Basis
+            | Detail::Brief
+            | Detail::Conclusion
+            | Detail::Verdict
+            | Detail::Reasons
+            | Detail::Seen => {}
         }
         Ok(false)
     }
@@ -117,11 +138,15 @@ impl Page<'_> {
         }
 
         let basis = &played.outcome.record.basis;
-        basis.facts().iter().try_for_each(|(label, value)| labelled(f, label, value, cells))?;
+        let facts = if detail == Detail::Brief { basis.brief_facts() } else { basis.facts() };
+        write_facts(f, facts, cells)?;
 
         // These lines are to be copied, so they are neither labelled nor wrapped.
         if !basis.outside.missing.is_empty() {
-            writeln!(f, "\n  Add this to the file, and fill in the answers:")?;
+            writeln!(
+                f,
+                "\n  Add this to the file, to each table if it has that already, and fill in the answers:"
+            )?;
         }
         for section in &basis.outside.missing {
             writeln!(f, "\n    {}", section.header)?;
@@ -138,6 +163,11 @@ impl Display for Page<'_> {
 
         match detail {
             Detail::Basis => return self.basis(f),
+            Detail::Brief => {
+                brief::write_head(f, played, cells)?;
+                self.basis(f)?;
+                return brief::write_end(f, played, cells);
+            }
             Detail::Conclusion => {
                 writeln!(f)?;
                 verdict::recovered(f, played)?;
@@ -208,7 +238,7 @@ impl Display for Line<'_> {
         } else {
             format!("seed {}", outcome.record.seed)
         };
-        let recovered = outcome.record.recovered_us.map(|taken| span(Duration::from_micros(taken)));
+        let recovered = verdict::recovered_us(played).map(|taken| span(Duration::from_micros(taken)));
         let recovered = recovered.map(|taken| format!("recovered {taken:>8}")).unwrap_or_default();
         let events = count(outcome.record.stats.events);
         facts.push_str(&format!(
@@ -260,9 +290,7 @@ impl Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut facts = self.basis.facts((self.passed + self.failed) as u64);
         facts.extend(self.systems.iter().map(|system| ("system", (*system).to_owned())));
-        facts
-            .iter()
-            .try_for_each(|(label, value)| labelled(f, label, value, crate::output::terminal::cells()))?;
+        write_facts(f, facts, crate::output::terminal::cells())?;
         let mut parts = vec![format!("{} passed", self.passed)];
         let rest = [
             (self.failed, "failed"),

@@ -45,12 +45,18 @@ fn write_figure(f: &mut fmt::Formatter<'_>, label: &str, value: &str) -> fmt::Re
     writeln!(f, "{}{value}", paint(FAINT, format!("  {label:<width$}", width = INDENT - 2)))
 }
 
+/// When the system recovered. Programs can be ready again and still fail their requests or their checks, which is no recovery.
+pub(super) fn recovered_us(played: &Played) -> Option<u64> {
+    let record = &played.outcome.record;
+    record.recovered_us.filter(|_| !played.outcome.wording.is_stack || record.violation.is_none())
+}
+
 /// Writes how long the system took to recover.
 pub(super) fn recovered(f: &mut fmt::Formatter<'_>, played: &Played) -> fmt::Result {
     let record = &played.outcome.record;
 
     // A test is over when its clients end, and a run that failed early never got to recover.
-    let Some(taken) = record.recovered_us.filter(|_| !is_test()) else { return Ok(()) };
+    let Some(taken) = recovered_us(played).filter(|_| !is_test()) else { return Ok(()) };
 
     // Other systems are first examined at the time limit, and their limit counts from there. Their time is only an upper bound.
     let text = if played.backend == "cluster" {

@@ -81,7 +81,7 @@ pub(super) const VISIT: &[Key] = &[
     key(
         "carry",
         Kind::tables(CARRY),
-        "Corrects where an id comes from, as in [{ request = 4, field = \"id\", from = 2 }]. `run` shows the short ids that each request takes.",
+        "Corrects where an id comes from, as in [{ request = 4, field = \"id\", from = 2 }]. `run --verbose` shows the short ids that each request takes.",
     ),
     key("ignore", Kind::TEXTS, "Fields of answers that are not judged, by their names."),
     key(

@@ -5,6 +5,7 @@ use std::time::Duration;
 use firedrill_world::HostIx;
 
 use super::Simulated;
+use crate::model::record::basis::brief::SUPERVISED;
 use crate::model::record::{BrokenRule, ProcessExit, identity};
 use crate::model::scenario::CHECKED;
 use crate::model::scenario::STAYS_UP;
@@ -204,7 +205,7 @@ impl<S: System> Simulated<'_, S> {
         match ruling {
             Ruling::Harmless => {}
             Ruling::Waived if ended.is_restarted => {
-                let why = format!("{name} ended by itself, and its supervisor started it again: it {how}");
+                let why = format!("{name} ended by itself, and {SUPERVISED}: it {how}");
                 self.basis.warn(check, why);
             }
             Ruling::Waived => self.basis.warn(check, format!("{name} {how}")),

@@ -1,0 +1,110 @@
+//! The basis of a verdict for the default output. What held is counted, and what was not checked is named.
+
+use super::{Basis, FAULTS, SKIPPED, Tally, WARNING};
+use crate::model::record::property::Properties;
+use crate::model::scenario::{MEETS_WORK, STAYS_UP};
+use crate::model::text::say::{Fact, count, counted};
+
+/// The label of what no drill of a file can notice.
+pub(crate) const NOT_CHECKED: &str = "not checked";
+/// The label of a guarantee that the settings do not give.
+pub(crate) const ALLOWED: &str = "allowed";
+
+impl Basis {
+    /// For a run that has passed.
+    pub(crate) fn brief_facts(&self) -> Vec<Fact> {
+        let mut facts = Vec::from_iter(held(self.checked.len(), &self.properties, self.acknowledged));
+        facts.extend(self.learned.iter().map(|learned| ("visit", learned.summary())));
+        facts.extend(self.outside.facts());
+        facts.extend(unreached(&self.properties));
+
+        let of_visit = self.learned.iter().flat_map(|learned| learned.blind_spots());
+        facts.extend(of_visit.map(|line| (NOT_CHECKED, line)));
+        facts.extend(self.skipped.iter().filter(|it| !it.warning).map(|it| (SKIPPED, it.text())));
+        facts.extend(self.warnings().map(|warning| (WARNING, warning)));
+        facts.extend(self.refused_calls.iter().map(|call| ("refused", call.clone())));
+        facts
+    }
+}
+
+impl Tally {
+    /// For a campaign of so many runs. With `shows_exits`, the caller lists the exits that a `restart` policy has accepted.
+    pub(crate) fn brief_facts(&self, runs: u64, shows_exits: bool) -> Vec<Fact> {
+        let in_drills = |drills: u64| format!("in {} of {} drills", count(drills), count(runs));
+
+        let mut facts = Vec::from_iter(held(self.checked.len(), &self.properties, self.acknowledged));
+        facts.extend(unreached(&self.properties));
+
+        let known = self.known.iter().filter(|(failure, _)| !self.optional.contains(*failure));
+        facts.extend(known.map(|(failure, drills)| ("known", format!("{failure} ({})", in_drills(*drills)))));
+
+        if !self.gave_up.is_empty() {
+            // A remedy follows the name of each guarantee.
+            let names =
+                self.gave_up.keys().map(|text| text.split_once("; ").map_or(&**text, |(name, _)| name));
+            let mut names: Vec<&str> = names.collect();
+            names.dedup();
+
+            let text = format!(
+                "some drills did without these, which their settings do not promise: {}",
+                names.join(", ")
+            );
+            facts.push((ALLOWED, text));
+        }
+        facts.extend(self.blind_spots.iter().map(|line| (NOT_CHECKED, line.clone())));
+
+        let skipped = self.skipped.iter().filter(|(text, _)| !self.warnings.contains_key(*text));
+        facts.extend(skipped.map(|(text, drills)| (SKIPPED, format!("{text} ({})", in_drills(*drills)))));
+
+        // Almost every campaign has a random fault that meets nothing, so the caller only counts those.
+        let is_news = |text: &String| {
+            let is_listed = shows_exits && is_of(STAYS_UP.name, text) && text.contains(SUPERVISED);
+            !is_of_idle_faults(text) && !is_listed
+        };
+        facts.extend(self.warnings(runs).filter(is_news).map(|warning| (WARNING, warning)));
+
+        let refused = self.refused_calls.iter();
+        facts.extend(refused.map(|(call, drills)| ("refused", format!("{call} ({})", in_drills(*drills)))));
+        facts
+    }
+
+    /// How many runs had only faults that met nothing.
+    pub(crate) fn idle_runs(&self) -> u64 {
+        let texts = self.warnings.keys().filter(|text| is_of_idle_faults(text));
+        texts.filter_map(|text| self.skipped.get(text)).sum()
+    }
+}
+
+/// Whether the text of a [`Skipped`](super::Skipped) is about this check.
+fn is_of(check: &str, text: &str) -> bool {
+    text.strip_prefix(check).is_some_and(|why| why.starts_with(": "))
+}
+
+fn is_of_idle_faults(text: &str) -> bool {
+    is_of(FAULTS, text) || is_of(MEETS_WORK.name, text)
+}
+
+/// The words by which a warning of `stays_up` reports an exit that a `restart` policy has accepted.
+pub(crate) const SUPERVISED: &str = "its supervisor started it again";
+
+fn held(invariants: usize, properties: &Properties, acknowledged: u64) -> Option<Fact> {
+    if invariants == 0 {
+        return None;
+    }
+
+    let mut text = counted(invariants, "invariant");
+    if let checks @ 1.. = properties.reached().count() {
+        text += &format!(" and {}", counted(checks, "check"));
+    }
+    if acknowledged > 0 {
+        let plural = if acknowledged == 1 { "" } else { "s" };
+        text += &format!("; {} operation{plural} acknowledged", count(acknowledged));
+    }
+    Some(("checked", text))
+}
+
+fn unreached(properties: &Properties) -> impl Iterator<Item = Fact> {
+    let reached: Vec<&str> = properties.reached().collect();
+    let names = properties.0.keys().filter(move |name| !reached.contains(&name.as_str()));
+    names.map(|name| ("unreached", name.clone()))
+}

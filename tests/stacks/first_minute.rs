@@ -1,0 +1,76 @@
+//! A campaign begins with its drills, and still passes only after its controls and its determinism check. Its output fits one screen.
+
+use super::built_in::notes;
+use super::situations::cells;
+use super::{Stack, assert_has};
+
+const CONTROLS: &str = "testing whether the checks notice";
+const DETERMINISM: &str = "testing whether a run repeats";
+
+#[tier::ci]
+#[test]
+fn a_stack_that_passes_fits_one_screen_and_verbose_has_the_rest() {
+    let stack = notes("");
+
+    let (code, run, _) = stack.call("run stack.toml");
+    assert_eq!(code, 0, "{run}");
+    assert!(run.lines().count() <= 20 && run.contains("firedrill fuzz stack.toml"), "{run}");
+
+    let (code, campaign, progress) = stack.call("fuzz stack.toml --faults kill --seeds 0..4");
+    assert_eq!(code, 0, "{campaign}");
+    assert!(campaign.lines().count() <= 30 && campaign.contains("store: 2 survived"), "{campaign}");
+    for word in ["cell", "survey", "control", "round", "point"] {
+        assert!(!campaign.contains(word), "`{word}` needs the manual:\n{campaign}");
+    }
+
+    let phases = ["injecting faults", CONTROLS, DETERMINISM].map(|phase| progress.find(phase).expect(phase));
+    assert!(phases.is_sorted(), "{progress}");
+
+    let (_, verbose, _) = stack.call("fuzz stack.toml --faults kill --seeds 0..4 --verbose");
+    assert!(verbose.contains("What the system survived") && verbose.contains("Controls:"), "{verbose}");
+}
+
+#[tier::ci]
+#[test]
+fn a_campaign_of_promises_fits_one_screen() {
+    let (code, campaign, _) = Stack::new("").call("fuzz --profile promises --seeds 0..24");
+
+    assert_eq!(code, 0, "{campaign}");
+    assert!(campaign.lines().count() <= 30 && campaign.contains("not tried"), "{campaign}");
+    assert!(!campaign.contains("gave up") && !campaign.contains("warning"), "{campaign}");
+}
+
+#[tier::ci]
+#[test]
+fn a_finding_comes_first_with_its_story_and_replaces_no_file_of_the_user() {
+    let stack = notes("lost");
+    let fuzz = "fuzz stack.toml --faults reset --seeds 0..7 --fail-fast";
+
+    let (code, out, progress) = stack.call(fuzz);
+    assert_eq!(code, 1, "{out}");
+    assert!(out.lines().nth(2).unwrap().contains("✗ Check \"acknowledged writes last\" failed"), "{out}");
+    assert_eq!(out.matches("failed: visit finds").count(), 1, "{out}");
+    assert!(!progress.contains(CONTROLS) && !progress.contains(DETERMINISM), "{progress}");
+
+    let path = out.lines().find_map(|line| line.trim().strip_prefix("story")).expect(&out).trim();
+    let story = stack.read(path);
+    assert!(story.contains("Events before the failure") && !story.contains('\x1b'), "{story}");
+
+    let stack = stack.with(path, "my notes");
+    let (_, again, _) = stack.call(fuzz);
+    assert_eq!(stack.read(path), "my notes");
+    assert!(!again.contains(path), "{again}");
+}
+
+#[tier::ci]
+#[test]
+fn no_situation_counts_as_survived_without_its_control() {
+    let fuzz = "fuzz stack.toml --faults stop,reset --seeds 0..13 --shrink-for 0s --fail-fast";
+    let report = notes("lost").json(fuzz, 1);
+
+    assert_has(&report["survival"]["cells"], "no_control");
+    assert!(report["survival"]["controls"].is_null(), "{report}");
+    for standing in ["survived", "partly_tried"] {
+        assert!(!cells(&report, standing).iter().any(|cell| cell.ends_with("deploy")), "{report}");
+    }
+}
