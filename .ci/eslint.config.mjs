@@ -7,7 +7,7 @@ export default [
   { ...js.configs.recommended, languageOptions: { sourceType: "script" } },
   // The applications of the benchmark run on Node.js.
   {
-    files: ["sim/host/benches/bugs/**"],
+    files: ["sim/host/benches/**"],
     languageOptions: { sourceType: "commonjs", globals: { console: "readonly", process: "readonly" } },
   },
   { files: ["sim/host/benches/bugs/**/*.mjs"], languageOptions: { sourceType: "module", globals: { URL: "readonly" } } },

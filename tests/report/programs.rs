@@ -138,5 +138,10 @@ fn the_page_of_a_campaign_shows_what_was_survived_and_links_each_failing_cell_to
 
     let linked = "document.querySelector(document.querySelector('#survival td a').hash).textContent";
     assert!(browser.ask(linked).as_str().is_some_and(|drill| drill.contains("stop = \"app\"")));
+
+    let order = "[...document.querySelectorAll('section.broken, #survival')].map((it) => it.className)";
+    assert_eq!(browser.ask(order), json!(["broken", "cover"]));
+    let links = "[...document.querySelectorAll('#survival td a')].map((it) => document.querySelectorAll(it.hash).length)";
+    assert_eq!(browser.ask(links), json!([1, 1]));
     assert_eq!(browser.errors, [""; 0]);
 }

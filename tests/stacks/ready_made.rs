@@ -83,6 +83,18 @@ fn a_slow_recovery_is_told_from_none() {
     );
 }
 
+#[tier::ci]
+#[test]
+fn a_campaign_does_not_blame_a_service_that_needs_a_quarter_of_an_hour_after_each_restart() {
+    let app = "[service.app]\nprogram = 'sh app'\nready = { run = 'test -e /run/up' }\nfaults = ['kill']";
+    let stack = Stack::new(&format!("[service.db]\n{IDLE}\ndependency = true\nfaults = []\n{app}\n"))
+        .with("app", "test -e booted && sleep 900; touch booted /run/up; sync; sleep 9999")
+        .judging_nothing();
+
+    let report = stack.json("fuzz stack.toml --seeds 0..4", 0);
+    assert_has(&report["basis"], "recovered only after up to 15 minutes");
+}
+
 #[test]
 fn a_service_may_take_minutes_to_get_ready_again() {
     let stack = |seconds: u32, more: &str| {

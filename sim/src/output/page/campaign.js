@@ -34,7 +34,7 @@ function failureCard({ failed, headline, needs }, index) {
   const path = `${folder}/${found.name}.toml`;
   const size = ([before, after], thing) => many(before, thing) + (after < before ? ` shrunk to ${after}` : "");
   const guard = report.sabotage ? ` --sabotage ${report.sabotage}` : "";
-  return make("section", { class: "broken" }, name, exchangeList(found.exchanges), statement(headline), raceTable(found.race), needs ? make("p", {}, `Needs: ${needs}`) : null,
+  return make("section", { class: "broken", id: `cell-${found.seed}` }, name, statement(headline), exchangeList(found.exchanges), raceTable(found.race), needs ? make("p", {}, `Needs: ${needs}`) : null,
     failed.identity ? make("p", {}, make("small", {}, failed.identity)) : null,
     make("small", {}, `at ${moment(found.at_us)} of seed ${found.seed} · ${size(found.steps, "step")}, ${size(found.hosts, "host")} · ${found.source ? `${found.source} · ` : ""}seeds ${seeds}`),
     files, make("details", {}, make("summary", {}, found.cut_short ? "The drill (shrinking did not finish)" : "The shrunk drill"), make("pre", {}, found.scenario)),
@@ -62,7 +62,7 @@ function survivalTable() {
   return make("section", { class: "cover", id: "survival" },
     make("h2", {}, "What the system survived", make("small", {}, "numbers count drills; – means that a situation does not apply")),
     make("div", { class: "sides" }, make("div", { class: "grid" }, table),
-      make("div", { class: "remarks" }, survival.failures.map(failingCell), survival.notes.map((note) => make("p", { class: "about" }, note)))));
+      make("div", { class: "remarks" }, survival.failures.filter(hasNoCard).map(failingCell), survival.notes.map((note) => make("p", { class: "about" }, note)))));
 }
 
 /** The documented promises, each with its slowest time beside its deadline. */
@@ -84,6 +84,9 @@ function promiseTable() {
       make("thead", {}, make("tr", {}, ["promise", "drills", "excluded", "slowest", "deadline"].map((name) => make("th", { scope: "col" }, name)))),
       make("tbody", {}, brokenFirst.map(row))));
 }
+
+/** The cell of a finding links to the card of that finding. */
+const hasNoCard = ({ seed }) => !findings.some(({ failed }) => String(failed.found?.seed) === seed);
 
 function failingCell({ name, seed, headline, command, scenario }) {
   return make("div", { class: "cell", id: `cell-${seed}` }, make("h3", {}, name), make("p", {}, headline),
@@ -168,7 +171,7 @@ document.body.append(make("main", {},
     make("p", { class: "about" }, kinds ? `${many(failing, "seed")} of ${count(played)} failed.` : passed ? `${many(played, "drill")} drawn from seeds: ${held}.` : "Nothing failed, but not every check ran.")),
   make("div", { class: "facts" }, facts.map(([name, value]) => make("span", {}, `${name} `, make("b", {}, value)))),
   caveats.map((caveat) => make("p", { class: "about" }, `Warning: ${caveat}`)),
-  promiseTable(), survivalTable(), seedRow(), findings.map(failureCard), properties(),
+  findings.map(failureCard), promiseTable(), survivalTable(), seedRow(), properties(),
   make("div", { id: "gave-up" }, coverage("Guarantees that drills did without", "number of drills", report.basis.gave_up ?? {})),
   make("div", { id: "warnings" }, coverage("Warnings and skipped checks", "number of drills", report.basis.skipped)),
   make("div", { class: "columns" }, goalList()),
