@@ -36,7 +36,7 @@ cat >root/init <<'END'
 export PATH=/usr/bin:/bin NO_COLOR=1
 cd /drills
 # /proc is not mounted: a run must not depend on it.
-firedrill run redis.toml | cat
+firedrill run redis.toml --verbose | cat
 poweroff -f
 END
 chmod +x root/init
@@ -49,10 +49,11 @@ boot() {
     -serial stdio -no-reboot -kernel system/boot/vmlinuz-* -initrd initrd -append 'console=ttyS0 quiet panic=-1' </dev/null | tr -d '\r'
 }
 
-"$firedrill" run redis.toml >native.txt
+"$firedrill" run redis.toml --verbose >native.txt
 boot max >emulated.txt
 grep --with-filename -E '^  (speed|digest) ' native.txt emulated.txt
-[ "$(grep '^  digest' native.txt)" = "$(grep '^  digest' emulated.txt)" ]
+digest=$(grep '^  digest' native.txt)
+[ "$digest" = "$(grep '^  digest' emulated.txt)" ]
 
 boot max,-fsgsbase >refused.txt
 grep FSGSBASE refused.txt

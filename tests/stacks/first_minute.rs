@@ -50,6 +50,7 @@ fn a_finding_comes_first_with_its_story_and_replaces_no_file_of_the_user() {
     assert_eq!(code, 1, "{out}");
     assert!(out.lines().nth(2).unwrap().contains("✗ Check \"acknowledged writes last\" failed"), "{out}");
     assert_eq!(out.matches("failed: visit finds").count(), 1, "{out}");
+    assert!(progress.find(" fails: check").expect(&progress) < progress.find("shrinking").unwrap());
     assert!(!progress.contains(CONTROLS) && !progress.contains(DETERMINISM), "{progress}");
 
     let path = out.lines().find_map(|line| line.trim().strip_prefix("story")).expect(&out).trim();
@@ -60,6 +61,14 @@ fn a_finding_comes_first_with_its_story_and_replaces_no_file_of_the_user() {
     let (_, again, _) = stack.call(fuzz);
     assert_eq!(stack.read(path), "my notes");
     assert!(!again.contains(path), "{again}");
+}
+
+#[tier::ci]
+#[test]
+fn the_first_finding_gets_its_story_although_the_time_for_shrinking_is_over() {
+    let (code, out, _) =
+        notes("lost").call("fuzz stack.toml --faults reset --seeds 0..7 --fail-fast --shrink-for 300ms");
+    assert!(code == 1 && out.contains("    story "), "{out}");
 }
 
 #[tier::ci]

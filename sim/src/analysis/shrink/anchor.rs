@@ -33,6 +33,8 @@ const GAIN_MIN: u64 = 3;
 const ANCHORS_MAX: usize = 12;
 /// A call that a run makes this rarely is counted from the start.
 const RARE_MAX: usize = 4;
+/// With time for fewer runs than this, shrinking needs all of them to remove steps.
+const RUNS_TO_TIE_FIRST: u32 = 30;
 /// How much later than now the event of a step may come.
 const ROOM: Duration = Duration::from_secs(1);
 
@@ -115,7 +117,8 @@ pub(crate) fn tie_before_shrinking<S: Driver>(
         return None;
     }
     let first = pool.play(&RunRequest::new(drill.clone()), stop).ok()?;
-    let wanted = Wanted::of(drill, &first).filter(|_| first.cost.is_expensive())?;
+    let has_time = stop.time_left().is_none_or(|left| left > first.cost.drill * RUNS_TO_TIE_FIRST);
+    let wanted = Wanted::of(drill, &first).filter(|_| first.cost.is_expensive() && has_time)?;
 
     let traces = Traces::of(pool, drill, stop)?;
     let mut tied = drill.clone();

@@ -238,6 +238,11 @@ impl<'a> CampaignResult<'a> {
                 format!("{played}: {} failed for {}", plural(seeds, "seed"), plural(groups, "reason"))
             }
         };
+        if let Some(unplayed) =
+            report.survival.describe_unplayed().filter(|_| report.is_whole() && report.failures.is_empty())
+        {
+            text.push_str(&format!("; {unplayed}"));
+        }
         if !report.missed.is_empty() {
             text.push_str(&format!(", {} missed", plural(report.missed.len(), "goal")));
         }

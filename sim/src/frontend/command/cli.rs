@@ -211,7 +211,7 @@ Examples:
   firedrill fuzz --report campaign.html               with an HTML report
 
 Failures are grouped by the faults that they need. One seed of each cause is shrunk, and kept as two files: a scenario for `firedrill run` and \
-`firedrill explain`, and an artifact for `firedrill replay`. The same seeds give the same standard output, \
+`firedrill explain`, and an artifact for `firedrill replay`. For programs, NAME.txt has the story of the failure. The same seeds give the same standard output, \
 regardless of --jobs. Ctrl-C stops a campaign and prints the report so far.
 
 Exit codes:

@@ -55,6 +55,8 @@ pub(super) struct Findings<'a> {
     shrinks_one_cause: bool,
     /// The files of the real machine that a finding has read, once one has failed again in a run from the start.
     repeated_with: Option<Vec<String>>,
+    /// Whether the next finding gets its story even if its time is used up. In CI, the story is all that the user has of a run.
+    owes_story: bool,
 }
 
 /// What the analysis of one failure has found.
@@ -85,6 +87,7 @@ impl<'a> Findings<'a> {
             interrupt,
             shrinks_one_cause: false,
             repeated_with: None,
+            owes_story: false,
         }
     }
 
@@ -128,6 +131,7 @@ impl<'a> Findings<'a> {
         }
 
         if !report.failures.is_empty() && !budget.stop(&self.interrupt).is_due() {
+            self.owes_story = true;
             let line = "grouping and shrinking the failures; Ctrl-C keeps them as they are, and --shrink-for sets a limit";
             writeln!(progress, "{}", paint(FAINT, line))?;
         }
@@ -350,8 +354,10 @@ impl<'a> Findings<'a> {
         self.folder.finish(&wanted, &mut found, artifact);
 
         // Other systems start at once, so `explain` costs their users nothing.
+        let stop = if self.owes_story { &self.interrupt } else { stop };
         let may_explain = is_recorded && drill.inspected().is_some() && !is_test() && !stop.is_due();
         if may_explain && let Some(text) = explanation(self.backend, &*drill, stop) {
+            self.owes_story = false;
             found.is_explained = self.folder.write_new(&found.name, "txt", &text);
         }
         Ok(found)

@@ -353,7 +353,7 @@ fn play(
         &mut watch,
     );
     // A campaign that ends at its failure has not been watched since.
-    if let Some(report) = played.as_ref().ok().filter(|_| is_live) {
+    if let Ok(report) = &played {
         watch(&Progress { report, running: &[] });
     }
     meter.clear();

@@ -17,8 +17,7 @@ pub(super) fn write_head(f: &mut fmt::Formatter<'_>, played: &Played, cells: usi
     let record = &played.outcome.record;
     writeln!(f, "{}\n", paint(STRONG, &played.head.name))?;
 
-    let seed = format!("{}; each run with it has the digest {}", record.seed, record.digest_text());
-    labelled(f, "seed", &seed, cells)?;
+    labelled(f, "seed", &record.seed.to_string(), cells)?;
     labelled(f, "faults", &faults(played), cells)
 }
 

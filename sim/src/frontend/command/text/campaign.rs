@@ -510,7 +510,7 @@ fn shrunk(found: &Found, venue: Option<&str>) -> String {
         text.push_str(&format!(", on {} of its {} hosts", found.hosts.1, found.hosts.0));
     }
     if found.cut_short {
-        text.push_str("; the search was cut short");
+        text.push_str("; shrinking was cut short");
     }
     if found.unstable {
         text.push_str("; unstable: the failure does not repeat");

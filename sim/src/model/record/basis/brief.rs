@@ -10,6 +10,9 @@ pub(crate) const NOT_CHECKED: &str = "not checked";
 /// The label of a guarantee that the settings do not give.
 pub(crate) const ALLOWED: &str = "allowed";
 
+/// More checks than this are only counted.
+const CHECKS_NAMED_MAX: usize = 10;
+
 impl Basis {
     /// For a run that has passed.
     pub(crate) fn brief_facts(&self) -> Vec<Fact> {
@@ -20,7 +23,10 @@ impl Basis {
 
         let of_visit = self.learned.iter().flat_map(|learned| learned.blind_spots());
         facts.extend(of_visit.map(|line| (NOT_CHECKED, line)));
-        facts.extend(self.skipped.iter().filter(|it| !it.warning).map(|it| (SKIPPED, it.text())));
+
+        // The last line of a run already names the command for the table `[fuzz]`.
+        let skipped = self.skipped.iter().filter(|it| !it.warning && it.check != "fuzz");
+        facts.extend(skipped.map(|it| (SKIPPED, it.text())));
         facts.extend(self.warnings().map(|warning| (WARNING, warning)));
         facts.extend(self.refused_calls.iter().map(|call| ("refused", call.clone())));
         facts
@@ -92,9 +98,12 @@ fn held(invariants: usize, properties: &Properties, acknowledged: u64) -> Option
         return None;
     }
 
-    let mut text = counted(invariants, "invariant");
-    if let checks @ 1.. = properties.reached().count() {
-        text += &format!(" and {}", counted(checks, "check"));
+    let mut text = counted(invariants, "built-in invariant");
+    let checks: Vec<&str> = properties.reached().collect();
+    match checks.len() {
+        0 => {}
+        1..=CHECKS_NAMED_MAX => text += &format!(", and: {}", checks.join("; ")),
+        many => text += &format!(" and {}", counted(many, "check")),
     }
     if acknowledged > 0 {
         let plural = if acknowledged == 1 { "" } else { "s" };
