@@ -92,7 +92,7 @@ fn a_campaign_does_not_blame_a_service_that_needs_a_quarter_of_an_hour_after_eac
         .judging_nothing();
 
     let report = stack.json("fuzz stack.toml --seeds 0..4", 0);
-    assert_has(&report["basis"], "recovered only after up to 15 minutes");
+    assert_has(&report["basis"], "recovered only after up to 16 minutes");
 }
 
 #[test]

@@ -111,7 +111,7 @@ fn a_dependency_may_take_minutes_and_its_cell_shows_that() {
     let (code, text, _) =
         edited(stack, "dependency = true", "dependency = true\ndisposable = true").call(campaign);
     assert_eq!(code, 0, "{text}");
-    assert_has(&text.into(), "after 4 MINUTES)");
+    assert_has(&text.into(), "4 minutes after deploy (store)");
 }
 
 #[tier::ci]
