@@ -19,7 +19,7 @@ from pathlib import Path
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[3]
 # The kinds of fault that both versions have. They leave out races.
-FAULTS = "--faults=network,power,process,disk,clock"
+FAULTS = "network,power,process,disk,clock"
 # Both versions print this when the last drill has its result.
 END_OF_DRILLS = re.compile(r"^[\d,]+ seeds? in ")
 FAILURE_CODES = (1, 3)
@@ -30,14 +30,15 @@ class Stack:
     folder: Path
     file: str
     gets_stuck: bool
-    has_bug: bool
+    # The faults with which its bug is looked for. With all of them, a rare bug would measure luck.
+    faults_of_bug: str | None
 
 
 STACKS = {
-    "shop": Stack(ROOT / "examples/shop", "shop.toml", gets_stuck=False, has_bug=True),
-    "sequelize": Stack(HERE, "sequelize.toml", gets_stuck=False, has_bug=True),
-    "saq": Stack(HERE, "saq.toml", gets_stuck=True, has_bug=True),
-    "django": Stack(HERE.parent / "bugs", "django-treebeard-53/fixed.toml", gets_stuck=False, has_bug=False),
+    "shop": Stack(ROOT / "examples/shop", "shop.toml", gets_stuck=False, faults_of_bug=FAULTS),
+    "sequelize": Stack(HERE, "sequelize.toml", gets_stuck=False, faults_of_bug="partition"),
+    "saq": Stack(HERE, "saq.toml", gets_stuck=True, faults_of_bug=FAULTS),
+    "django": Stack(HERE.parent / "bugs", "django-treebeard-53/fixed.toml", gets_stuck=False, faults_of_bug=None),
 }
 
 
@@ -86,10 +87,10 @@ def call(binary: Path, stack: Stack, arguments: list[str]) -> Ended:
         return Ended(process.returncode, output.read(), usage.ru_utime + usage.ru_stime, cpu_of_drills)
 
 
-def fuzz(binary: Path, stack: Stack, folder: str, seeds: range, *options: str) -> Ended:
+def fuzz(binary: Path, stack: Stack, folder: str, seeds: range, *options: str, faults: str = FAULTS) -> Ended:
     seed_range = f"{seeds.start}..{seeds.stop}"
-    arguments = ["fuzz", stack.file, FAULTS, "--seeds", seed_range, "--keep", folder, "--format", "json", *options]
-    return call(binary, stack, arguments)
+    arguments = ["fuzz", stack.file, f"--faults={faults}", "--seeds", seed_range, "--keep", folder, "--format", "json"]
+    return call(binary, stack, [*arguments, *options])
 
 
 def first_drill(binary: Path, stack: Stack, folder: str, first_seed: int) -> float:
@@ -107,7 +108,9 @@ def one_round(binary: Path, stack: Stack, folder: str, first_seed: int) -> float
 
 
 def explained_finding(binary: Path, stack: Stack, folder: str, first_seed: int) -> float:
-    campaign = fuzz(binary, stack, folder, range(first_seed, first_seed + 200), "--fail-fast")
+    assert stack.faults_of_bug is not None
+    seeds = range(first_seed, first_seed + 200)
+    campaign = fuzz(binary, stack, folder, seeds, "--fail-fast", faults=stack.faults_of_bug)
     if campaign.exit_code not in FAILURE_CODES:
         raise RuntimeError(f"{binary} finds nothing in {stack.file}")
 
@@ -149,7 +152,7 @@ def main() -> None:
     for work in options.work:
         for name in options.stacks:
             stack = STACKS[name]
-            if work == "finding" and not stack.has_bug:
+            if work == "finding" and stack.faults_of_bug is None:
                 continue
 
             with ThreadPoolExecutor(2) as pool:
