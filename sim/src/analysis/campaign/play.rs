@@ -129,7 +129,10 @@ pub fn play<'a>(
     spawn: &mut dyn FnMut(Job<'a>),
     watch: &mut dyn FnMut(&Progress<'_>) -> Wish,
 ) -> Result<Report, Halt> {
-    play_limited(generator, plan, None, spawn, watch)
+    let report = play_limited(generator, plan, None, spawn, watch)?;
+
+    // A report has to equal the one that is read back from its file.
+    Ok(Report { first_finished: None, ..report })
 }
 
 /// The same, but it ends once the drills since its first failure have had this nominal cost.
@@ -264,6 +267,7 @@ impl Crew<'_> {
         }
 
         report.add(tested);
+        report.first_finished.get_or_insert(place);
         // Only single seeds can be skipped, and a corpus waits for the result of every seed.
         if tested.storage.is_some() && self.generator.batch() == 1 && self.generator.summary(0).is_none() {
             *self.avoided.lock().unwrap_or_else(PoisonError::into_inner) = report.storage.avoided();

@@ -139,6 +139,9 @@ pub struct Report {
     /// The steps that waited in vain in the drills that are to be saved as examples, by seed.
     #[serde(skip)]
     pub(crate) unfired: BTreeMap<u64, Vec<usize>>,
+    /// The place of the first drill that was played to its end.
+    #[serde(skip)]
+    pub(crate) first_finished: Option<u64>,
 }
 
 const fn is_zero(count: &u64) -> bool {
@@ -257,6 +260,7 @@ impl Report {
             survival: Survival::default(),
             promises: Promises::default(),
             unfired: BTreeMap::new(),
+            first_finished: None,
         }
     }
 

@@ -31,11 +31,8 @@ pub(super) fn check_after(
     plan: &Plan,
     report: &Report,
 ) -> Result<Option<Sample>, Halt> {
-    let places = 0..report.totals.seeds + report.cut_off.len() as u64;
-    let has_ended =
-        |place: &u64| plan.seed_at(generator, *place).is_some_and(|seed| !report.cut_off.contains(&seed));
-
-    let Some(place) = places.into_iter().find(has_ended) else { return Ok(Some(Sample::default())) };
+    // Without such a drill, the campaign cannot pass.
+    let Some(place) = report.first_finished else { return Ok(Some(Sample::default())) };
 
     let play = Play { stop: plan.stop.clone(), may_reuse: true, ..Play::default() };
     match check(generator, plan, place, &play) {
