@@ -161,6 +161,18 @@ fn a_step_counts_the_calls_of_a_request_from_the_beginning_of_that_request() {
     edited(bakery("double-shelf").with("bakery.py", &slow_order), "[service.store]", &step).run(0);
 }
 
+#[tier::ci]
+#[test]
+fn a_finding_that_counts_many_calls_outlasts_a_statement_that_adds_twenty() {
+    let finding = "stack = 'stack.toml'\ntime_limit = '7s'\nfinding = { seeds = 2, jitter = '500ms' }\n\
+        step = [{ when = { call = 'write', during = 'POST /orders', nth = 49, from = '949ms', on = 'store' }, crash = 'store' }]";
+    let route = "    match [method, *path]:";
+    let longer = SERVICE.replace(route, &format!("    run([\"DELETE FROM locks WHERE 0\"])\n{route}"));
+
+    let stack = bakery("half-order").with("bakery.py", &longer).with("finding.toml", finding);
+    assert_has(&stack.json("run finding.toml", 1)["violation"], "half a write");
+}
+
 #[test]
 fn crashes_in_one_start_after_the_other_are_no_crash_loop() {
     let crash = "{ when = { call = 'sync', first_start = true }, crash = 'app' },";

@@ -35,8 +35,8 @@ use self::reduce::Reducer;
 pub use crate::frontend::compat::functions::{Shrunk, fails_alike, missed, shrink};
 use crate::model::outcome::Failure;
 use crate::model::record::Record;
-use crate::model::scenario::DrillSpec;
-use crate::running::drill::{Driver, Options, Unplayed};
+use crate::model::scenario::{DrillSpec, without_steps};
+use crate::running::drill::{Driver, Options, Unplayed, recovery};
 use crate::running::pool::{Pool, RunRequest};
 use crate::running::stop::Stop;
 
@@ -135,6 +135,18 @@ pub(crate) fn search<S: Driver>(
             None => (least, first.clone(), false),
         }
     });
+
+    // A search that ends early can leave steps that wait in vain, and those would make the finding stale once its bug is fixed.
+    if !finished && !record.unfired.is_empty() && wanted.failure != Failure::StepNeverFired {
+        let fired = without_steps(&least, |step| !record.unfired.contains(&step));
+        let fired = recovery(&pool.system, scenario).complete(&fired);
+        if plainer::is_valid(&fired, &pool.system.own_dialect())
+            && let Some(came) = confirm(&fired)
+        {
+            (least, record) = (fired, came);
+        }
+    }
+
     // A test brings its own clients, so most have no use for a smaller [clients].
     if S::HAS_FIXED_HOSTS {
         let plain = DrillSpec { clients: scenario.clients, ..least.clone() };

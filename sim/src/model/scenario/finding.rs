@@ -197,7 +197,9 @@ pub struct Variant {
 #[derive(Debug, Clone, Copy, Default)]
 pub(crate) struct Shift {
     /// How many calls later than their `nth` they stop.
-    pub(crate) calls: i64,
+    calls: i64,
+    /// The same in eighths of their `nth`.
+    eighths: i64,
     /// The position of the only breakpoint that moves. `None` moves all.
     pub(crate) only: Option<usize>,
 }
@@ -205,13 +207,31 @@ pub(crate) struct Shift {
 impl Shift {
     /// An edit of a program can add calls to a request, or remove some.
     const CALLS: [i64; 8] = [0, 1, 2, 3, 4, -1, -2, -3];
+    /// Where a request has many calls, so has one statement: a commit of SQLite makes twenty writes. These reach from half to twice `nth`.
+    const EIGHTHS: [i64; 12] = [1, 2, 3, 4, 5, 6, 7, 8, -1, -2, -3, -4];
     /// An edit of one request moves only its own breakpoint.
     const ONLY: [Option<usize>; 4] = [None, Some(0), Some(1), Some(2)];
-    const COUNT: usize = Self::CALLS.len() * Self::ONLY.len();
+    const BY_CALLS: usize = Self::CALLS.len() * Self::ONLY.len();
+    const COUNT: usize = Self::BY_CALLS + Self::EIGHTHS.len() * Self::ONLY.len();
 
     /// Number 0 moves nothing.
-    const fn numbered(number: usize) -> Self {
-        Self { calls: Self::CALLS[number % Self::CALLS.len()], only: Self::ONLY[number / Self::CALLS.len()] }
+    fn numbered(number: usize) -> Self {
+        match number.checked_sub(Self::BY_CALLS) {
+            None => {
+                let only = Self::ONLY[number / Self::CALLS.len()];
+                Self { calls: Self::CALLS[number % Self::CALLS.len()], eighths: 0, only }
+            }
+            Some(number) => {
+                let only = Self::ONLY[number / Self::EIGHTHS.len()];
+                Self { calls: 0, eighths: Self::EIGHTHS[number % Self::EIGHTHS.len()], only }
+            }
+        }
+    }
+
+    /// How many calls later a breakpoint with this `nth` stops.
+    pub(crate) fn distance(self, nth: u64) -> i64 {
+        let nth = i64::try_from(nth).unwrap_or(i64::MAX);
+        self.calls + nth.saturating_mul(self.eighths) / 8
     }
 }
 
@@ -219,9 +239,12 @@ impl Anchors {
     /// The numbers of the shifts that give other drills.
     pub(crate) fn shifts(self) -> impl Iterator<Item = usize> {
         (0..Shift::COUNT).filter(move |number| {
-            let Shift { calls, only } = Shift::numbered(*number);
-            let has_target = only.map_or(self.breakpoints > 0, |only| self.breakpoints > only.max(1));
-            has_target && calls != 0 && self.nth_max.saturating_add_signed(calls) > 0
+            let shift = Shift::numbered(*number);
+            let distance = shift.distance(self.nth_max);
+
+            let has_target = shift.only.map_or(self.breakpoints > 0, |only| self.breakpoints > only.max(1));
+            let is_new = if shift.eighths == 0 { distance != 0 } else { !Shift::CALLS.contains(&distance) };
+            has_target && is_new && self.nth_max.saturating_add_signed(distance) > 0
         })
     }
 }
@@ -262,6 +285,17 @@ impl Variant {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_breakpoint_is_shifted_further_only_if_it_counts_many_calls() {
+        let distances = |nth_max| {
+            let anchors = Anchors { breakpoints: 1, nth_max, is_tied: true, is_in_setup: false };
+            Vec::from_iter(anchors.shifts().map(|number| Shift::numbered(number).distance(nth_max)))
+        };
+
+        assert_eq!(distances(2), [1, 2, 3, 4, -1]);
+        assert_eq!(distances(48)[7..], [6, 12, 18, 24, 30, 36, 42, 48, -6, -12, -18, -24]);
+    }
 
     #[test]
     fn stored_findings_keep_their_delays() {

@@ -226,7 +226,7 @@ impl DrillSpec {
         for (position, step) in waiting.enumerate() {
             if shift.only.is_none_or(|only| only == position) {
                 Breakpoint::edit(step, |point| {
-                    point.nth = point.nth.saturating_add_signed(shift.calls).max(1)
+                    point.nth = point.nth.saturating_add_signed(shift.distance(point.nth)).max(1)
                 });
             }
         }
