@@ -372,6 +372,15 @@ fn a_program_that_needs_io_uring_is_not_blamed() {
     assert!(code == 2 && err.contains("io_uring_setup"), "{err}");
 }
 
+#[tier::needs(python)]
+#[test]
+fn a_program_that_falls_back_from_io_uring_to_epoll_is_blamed_for_its_exit() {
+    let probe = "ctypes.CDLL(None).syscall(425, 8, 0); select.epoll().register(os.eventfd(0))";
+    let falls_back =
+        format!("program = \"{PYTHON} -S -c 'import ctypes, os, select; {probe}; os._exit(1)'\"\n");
+    ends("io-uring-fallback", 1, &falls_back, 1, "exits with code 1");
+}
+
 #[test]
 fn a_node_that_ignores_stop_is_named() {
     let stop = "[[step]]\nat = \"1s\"\nstop = \"a\"\n";

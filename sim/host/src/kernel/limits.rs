@@ -40,6 +40,8 @@ pub(crate) struct Refusal {
     what: String,
     /// Whether further work leaves open that the process is giving up. A server that cannot map its cache still shuts down cleanly.
     pub(crate) outlasts_work: bool,
+    /// Whether a process that goes on to use epoll has done without it.
+    pub(crate) falls_back_to_epoll: bool,
 }
 /// How often the story names one refusal.
 const REPORTS_MAX: u32 = 8;
@@ -116,7 +118,9 @@ impl Kernel {
             (*reports, *printed) = (*reports + 1, output);
             self.note(NoteKind::Refused, what.clone());
         }
-        self.process_mut().refused = Some(Refusal { at: self.clock.now(), what, outlasts_work: false });
+        let refusal =
+            Refusal { at: self.clock.now(), what, outlasts_work: false, falls_back_to_epoll: false };
+        self.process_mut().refused = Some(refusal);
     }
 
     /// The current process has ended. If that is because it was refused something, it is not to blame.

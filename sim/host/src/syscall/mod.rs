@@ -118,6 +118,9 @@ fn carry_out(k: &mut Kernel) -> SysResult {
         (None, Support::Absent) => Err(Errno::NOSYS.into()),
         (None, Support::Optional) => {
             k.note_refusal(format!("calls {}, which is not simulated", call.name()), false);
+            if let Some(refusal) = &mut k.process_mut().refused {
+                refusal.falls_back_to_epoll = request.number.cast_signed() == libc::SYS_io_uring_setup;
+            }
             Err(Errno::NOSYS.into())
         }
         (None, _) => Err(k.refuse(&format!("calls {}", call.name()), Errno::NOSYS)),

@@ -126,6 +126,11 @@ pub(super) fn epoll_create(k: &mut Kernel, flags: i32) -> SysResult {
 }
 
 pub(super) fn epoll_ctl(k: &mut Kernel, epoll: Fd, operation: i32, fd: Fd, event: Addr) -> SysResult {
+    // libuv probes for io_uring in every event loop. A Node.js program that then fails at its start is to blame for that itself.
+    if operation == libc::EPOLL_CTL_ADD {
+        k.process_mut().refused.take_if(|refusal| refusal.falls_back_to_epoll);
+    }
+
     let event = if operation == libc::EPOLL_CTL_DEL { EpollEvent::default() } else { k.read(event)? };
     let (epoll, file) = (k.file(epoll)?, k.file(fd)?);
     require(file.object.channel(k).is_some(), Errno::PERM)?;
