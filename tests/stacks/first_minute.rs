@@ -40,7 +40,7 @@ fn a_campaign_of_promises_fits_one_screen() {
     assert!(!campaign.contains("gave up") && !campaign.contains("warning"), "{campaign}");
 }
 
-#[tier::ci]
+#[tier::nightly]
 #[test]
 fn a_finding_comes_first_with_its_story_and_replaces_no_file_of_the_user() {
     let stack = notes("lost");

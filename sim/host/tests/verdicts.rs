@@ -378,7 +378,7 @@ fn a_program_that_falls_back_from_io_uring_to_epoll_is_blamed_for_its_exit() {
     let probe = "ctypes.CDLL(None).syscall(425, 8, 0); select.epoll().register(os.eventfd(0))";
     let falls_back =
         format!("program = \"{PYTHON} -S -c 'import ctypes, os, select; {probe}; os._exit(1)'\"\n");
-    ends("io-uring-fallback", 1, &falls_back, 1, "exits with code 1");
+    ends("io-uring-fallback", 1, &falls_back, 1, "stays_up on python3");
 }
 
 #[test]
