@@ -191,7 +191,7 @@ step = [{ at = '0s', takeover = true }, { at = '5s', kill = 'a' }]";
     assert_eq!(run["violation"]["fact"], "the promise silent_node_removed is not kept for a");
     let contradiction = run["violation"]["contradiction"].as_str().unwrap();
     assert!(contradiction.contains("the node list has a, b"), "{contradiction}");
-    assert_eq!(run["violation"]["source"], "docs/cluster/netting.md, Take-over");
+    assert_eq!(run["violation"]["source"], "src/core/spec/netting.md, Take-over");
 }
 
 #[tier::ci]

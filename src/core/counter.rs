@@ -5,7 +5,7 @@
 //!
 //! Absent: a decrement. The cells of dead boots leave with a fold (see [`crate::fold`]).
 //!
-//! Spec: docs/cluster/gossip.md, Counters; New counter cell; Bounds before the merge.
+//! Spec: src/core/spec/gossip.md, Counters; New counter cell; Bounds before the merge.
 
 use alloc::vec::Vec;
 

@@ -19,7 +19,7 @@
 //!
 //! Absent: sockets, and the order of a real network; the driver reports what happened to each connection.
 //!
-//! Spec: docs/cluster/gossip.md, Wire and envelope; Receive path; Departure.
+//! Spec: src/core/spec/gossip.md, Wire and envelope; Receive path; Departure.
 
 mod slot;
 

@@ -1,6 +1,6 @@
 //! What a node reports: for its log, for subscribers, and for code that judges a run.
 //!
-//! Spec: docs/cluster/gossip.md, Receive path; Refused return; Duplicate id.
+//! Spec: src/core/spec/gossip.md, Receive path; Refused return; Duplicate id.
 
 use alloc::string::String;
 use core::net::SocketAddr;

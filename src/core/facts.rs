@@ -2,7 +2,7 @@
 //!
 //! The core gives facts no meaning. They travel with the member's record.
 //!
-//! Spec: docs/cluster/gossip.md, Membership merge.
+//! Spec: src/core/spec/gossip.md, Membership merge.
 
 use alloc::collections::BTreeMap;
 use alloc::string::String;

@@ -10,7 +10,7 @@
 //!
 //! Absent: nodes that never come back. Their last cells stay as they are.
 //!
-//! Spec: docs/cluster/gossip.md, Folded boots.
+//! Spec: src/core/spec/gossip.md, Folded boots.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;

@@ -9,7 +9,7 @@
 //! Nodes of 0.1.2 do send it sums, each with a *label* in a counter of empty cells. Labels are read here, so that such a sum is still
 //! known as one when the peer passes it on.
 //!
-//! Spec: docs/cluster/gossip.md, Peers that do not fold.
+//! Spec: src/core/spec/gossip.md, Peers that do not fold.
 
 use alloc::format;
 

@@ -3,7 +3,7 @@
 //! [`NodeInput`] and [`NodeOutput`] deal with messages, [`EndpointInput`] and [`EndpointOutput`] with bytes and connections. All are plain data: the sequence of inputs with their times defines a run, and replays it. Handlers push into an [`Outbox`]
 //! that the caller owns and drains; there is nothing else to poll.
 //!
-//! Spec: docs/cluster/gossip.md, Receive path; Refused return; Duplicate id.
+//! Spec: src/core/spec/gossip.md, Receive path; Refused return; Duplicate id.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;

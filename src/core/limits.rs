@@ -2,7 +2,7 @@
 //!
 //! Limits that depend on the configuration are derived in [`Timing`].
 //!
-//! Spec: docs/cluster/gossip.md, Limits; Duplicate id; Bounds before the merge.
+//! Spec: src/core/spec/gossip.md, Limits; Duplicate id; Bounds before the merge.
 
 use crate::time::Duration;
 

@@ -2,7 +2,7 @@
 //!
 //! Every series exists at 0 from boot, so a rate over it never starts with a gap.
 //!
-//! Spec: docs/cluster/gossip.md, Metrics; Bounds before the merge.
+//! Spec: src/core/spec/gossip.md, Metrics; Bounds before the merge.
 
 use serde::{Deserialize, Serialize};
 

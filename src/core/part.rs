@@ -6,7 +6,7 @@
 //!
 //! Absent: any knowledge of what others have. All targets get the same part, and merge it like any document.
 //!
-//! Spec: docs/cluster/gossip.md, Parts of a document.
+//! Spec: src/core/spec/gossip.md, Parts of a document.
 
 use crate::foreign;
 use crate::id::{Cell, CounterName, Incarnation, NodeId};

@@ -5,7 +5,7 @@
 //!
 //! Absent: timers. Each part decides how long a fault has to last before it reports it.
 //!
-//! Spec: docs/cluster/netting.md, When a node is in service.
+//! Spec: src/core/spec/netting.md, When a node is in service.
 
 #[cfg(test)]
 mod tests;

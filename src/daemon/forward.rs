@@ -4,7 +4,7 @@
 //! the caller's key and credentials. Once it may have left this node, a failure is reported as an unknown outcome. Owners
 //! that do not answer leave capacity for those that do. If either node serves TLS, nothing is sent in plain text.
 //!
-//! Spec: docs/cluster/netting.md, Forwarding.
+//! Spec: src/core/spec/netting.md, Forwarding.
 
 mod client;
 pub(crate) mod probe;

@@ -235,7 +235,7 @@ class Paying(Caller):
 class Auditing(Caller):
     """Reads the newest issuance row. A window that was shown stays issued, and counts once in the supply.
 
-    Without fencing, two nodes may seal one window around a handover, and the higher epoch wins: docs/cluster/issuance.md, Merge of rows.
+    Without fencing, two nodes may seal one window around a handover, and the higher epoch wins: src/core/spec/issuance.md, Merge of rows.
     """
 
     pause_s = 0.25

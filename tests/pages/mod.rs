@@ -96,10 +96,12 @@ fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
 }
 
-/// README, CONTRIBUTING and everything under docs, by path from the root.
+/// README, CONTRIBUTING, everything under docs and the specifications, by path from the root.
 fn pages() -> Vec<String> {
-    let (mut pages, mut folders) =
-        (vec!["README.md".to_owned(), "CONTRIBUTING.md".to_owned()], vec!["docs".to_owned()]);
+    let (mut pages, mut folders) = (
+        vec!["README.md".to_owned(), "CONTRIBUTING.md".to_owned()],
+        vec!["docs".to_owned(), "src/core/spec".to_owned()],
+    );
     while let Some(folder) = folders.pop() {
         for entry in fs::read_dir(root().join(&folder)).expect("a folder of pages can be read") {
             let entry = entry.expect("an entry can be read");

@@ -11,7 +11,7 @@ use firedrill_drills::scenario::{LoadOptions, Scenario};
 use super::{File, files, is_excepted, report, root};
 
 /// The pages that the code cites, by their headings. The first has the rules that are cited by name.
-const PAGES: [&str; 3] = ["docs/cluster/gossip.md", "docs/cluster/issuance.md", "docs/cluster/netting.md"];
+const PAGES: [&str; 3] = ["src/core/spec/gossip.md", "src/core/spec/issuance.md", "src/core/spec/netting.md"];
 
 fn scenario_files() -> Vec<PathBuf> {
     let scenarios: Vec<_> = files(&["toml"])
@@ -107,14 +107,14 @@ fn cited_by_number(text: &str) -> Vec<String> {
     cited
 }
 
-/// The headings that a line cites: `docs/cluster/gossip.md, Limits; Liveness (why); docs/cluster/netting.md, Store` cites two of
+/// The headings that a line cites: `src/core/spec/gossip.md, Limits; Liveness (why); src/core/spec/netting.md, Store` cites two of
 /// the first page.
 fn cited_by_heading(line: &str, page: &str) -> Vec<String> {
     let mut cited = Vec::new();
     for tail in line.split(&format!("{page}, ")).skip(1) {
         let list = tail.split(['"', '`']).next().unwrap_or(tail);
         let list = list.split(". ").next().unwrap_or(list).trim_end().trim_end_matches(['.', ',', ';']);
-        for item in list.split("; ").take_while(|item| !item.starts_with("docs/")) {
+        for item in list.split("; ").take_while(|item| !item.contains(".md")) {
             let name = item.split(" (").next().unwrap_or(item);
             let name = name.split(')').next().unwrap_or(name);
             if !name.is_empty() {
@@ -158,7 +158,7 @@ fn nothing_is_cited_by_number() {
     }
     report(
         &offences,
-        "Rules have names, not numbers. Cite the heading: `docs/cluster/gossip.md, Refused return`, or in \
+        "Rules have names, not numbers. Cite the heading: `src/core/spec/gossip.md, Refused return`, or in \
          running prose: the \"refused return\" rule.",
     );
 }
@@ -192,7 +192,7 @@ fn every_citation_leads_to_a_heading() {
     assert!(citations > 200, "only {citations} citations: does the search still work?");
     report(
         &offences,
-        "Cite headings as they stand, on one line: `docs/cluster/gossip.md, Liveness; Refused return`. In running prose: \
+        "Cite headings as they stand, on one line: `src/core/spec/gossip.md, Liveness; Refused return`. In running prose: \
          the \"refused return\" rule.",
     );
 }

@@ -13,7 +13,7 @@ use firedrill::terminal::wrap::{INDENT, hanging, padded, width};
 
 use crate::explain::{Act, Beliefs, Broken, Cast, Deadline, Story, Trouble};
 
-/// The tombstone window and the reap memory, in suspicion timeouts: docs/cluster/gossip.md, Limits.
+/// The tombstone window and the reap memory, in suspicion timeouts: src/core/spec/gossip.md, Limits.
 const TOMBSTONE_S: u64 = 10;
 const MEMORY_S: u64 = 20;
 /// Most actions shown; the middle ones are left out.

@@ -1,6 +1,6 @@
 //! Our cluster, as a drill acts on it: the engine, the observers, clients and operators.
 //!
-//! Spec: docs/cluster/gossip.md, Boots a millisecond apart.
+//! Spec: src/core/spec/gossip.md, Boots a millisecond apart.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -1,6 +1,6 @@
 //! Who holds the lease and who comes next, as the cluster itself sees it: the targets of `holder` and `successor`.
 //!
-//! Spec: docs/cluster/issuance.md, Lease; Election.
+//! Spec: src/core/spec/issuance.md, Lease; Election.
 
 use std::collections::{BTreeMap, BTreeSet};
 

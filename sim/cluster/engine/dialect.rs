@@ -5,7 +5,7 @@
 //! Invariant: a correct receiver learns exactly what the original frame says. The envelope and its MAC are written from the
 //! specification, without the encoder of the core.
 //!
-//! Spec: docs/cluster/gossip.md, Wire and envelope; Optional fields.
+//! Spec: src/core/spec/gossip.md, Wire and envelope; Optional fields.
 
 use bytes::Bytes;
 use firedrill_core::config::Secret;

@@ -2,7 +2,7 @@
 //!
 //! An old cluster is cheap to have: rows that repeat each other are one record, whether they are an hour's or a year's.
 //!
-//! Spec: docs/cluster/issuance.md, Old rows.
+//! Spec: src/core/spec/issuance.md, Old rows.
 
 use std::sync::Arc;
 

@@ -5,7 +5,7 @@
 //! which is plain data; the renderer decides about columns and colours.
 //!
 //! Invariants: the story changes nothing (the run has the same digest as without it); it names the failure that
-//! [`Outcome::failure`] names; everything in it happened in the run or is written in docs/cluster/gossip.md.
+//! [`Outcome::failure`] names; everything in it happened in the run or is written in src/core/spec/gossip.md.
 //!
 //! Absent: guesses. If the notes do not show why something happened, the story does not say why.
 

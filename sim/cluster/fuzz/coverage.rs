@@ -1,7 +1,7 @@
 //! Coverage of a campaign: what its drills reached, and what they never did.
 //!
 //! A name is counted once per drill, however often it occurred. Counting is commutative, so shards and threads add up
-//! in any order. The rules that it names are in docs/cluster/gossip.md, Rules for hard cases.
+//! in any order. The rules that it names are in src/core/spec/gossip.md, Rules for hard cases.
 
 use std::collections::BTreeMap;
 
@@ -354,7 +354,7 @@ mod tests {
 
     #[test]
     fn every_rule_for_hard_cases_has_a_goal_or_is_shown_elsewhere() {
-        let page = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/cluster/gossip.md");
+        let page = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../../src/core/spec/gossip.md");
         let page = std::fs::read_to_string(page).expect("the page is there");
         let (_, rules) = page.split_once("\n## Rules for hard cases\n").expect("the page has the rules");
         let rules: Vec<_> = rules.lines().filter_map(|line| line.strip_prefix("### ")).collect();

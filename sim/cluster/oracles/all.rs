@@ -271,9 +271,9 @@ mod tests {
             assert!(RULES[..position].iter().all(|other| other.name != rule.name), "{}", rule.name);
             assert!(rule.invariant.len() > 20 && !rule.invariant.ends_with('.'), "{}", rule.name);
             let page = [
-                "docs/cluster/gossip.md, ",
-                "docs/cluster/issuance.md, ",
-                "docs/cluster/netting.md, ",
+                "src/core/spec/gossip.md, ",
+                "src/core/spec/issuance.md, ",
+                "src/core/spec/netting.md, ",
                 "docs/cluster/drills.md, ",
                 "docs/cluster/promises.md, ",
             ];

@@ -12,7 +12,7 @@
 //! Absent: expectations of a scenario (the drill has those), and any time limit that the spec does not set. A panic is
 //! reported by the harness under [`no_alarm::RULE`].
 //!
-//! Spec: docs/cluster/gossip.md, Rules for hard cases; Bounds after a heal. Each rule names its own place in it.
+//! Spec: src/core/spec/gossip.md, Rules for hard cases; Bounds after a heal. Each rule names its own place in it.
 
 pub(crate) mod all;
 mod counters;

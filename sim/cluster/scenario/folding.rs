@@ -4,7 +4,7 @@
 //! engine, so that type can neither grow nor lose this meaning of the fact. The fact is also gossiped, which makes its length a part
 //! of every digest.
 //!
-//! Spec: docs/cluster/gossip.md, Peers that do not fold.
+//! Spec: src/core/spec/gossip.md, Peers that do not fold.
 
 use firedrill_core::config::ClusterConfig;
 use firedrill_core::facts::{Facts, FactsTooLong};

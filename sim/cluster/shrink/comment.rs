@@ -150,7 +150,7 @@ mod tests {
         outcome.violation = Some(crate::outcome::Violation {
             oracle: "no_alarm",
             invariant: "nothing panics",
-            source: "docs/cluster/gossip.md",
+            source: "src/core/spec/gossip.md",
             at_us: 12_500_000,
             nodes: vec!["a".to_owned(), "b".to_owned()],
             fact: "a panic:\n[[step]]".to_owned(),

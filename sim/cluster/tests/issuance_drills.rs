@@ -170,7 +170,7 @@ fn rules_that_look_right(page: &str) -> Vec<(Vec<&str>, &str)> {
 #[tier::ci]
 #[test]
 fn every_rule_that_only_looks_right_is_broken_by_its_drills() {
-    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../docs/cluster/issuance.md");
+    let page = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../src/core/spec/issuance.md");
     let page = std::fs::read_to_string(page).expect("the page is there");
     let rules = rules_that_look_right(&page);
     assert!(rules.len() >= 15, "only {} rules: does the search still work?", rules.len());

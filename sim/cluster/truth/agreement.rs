@@ -7,7 +7,7 @@
 //! A host takes part while it runs and is neither held nor departed. If nothing leads from some hosts to the others
 //! any more (a seed's host is gone or moved before anybody heard of the rest), agreement is not required.
 //!
-//! Spec: docs/cluster/gossip.md, View; Bounds after a heal; Bounds before the merge.
+//! Spec: src/core/spec/gossip.md, View; Bounds after a heal; Bounds before the merge.
 
 use firedrill_core::id::{Cell, CounterName, Incarnation, NodeId};
 use firedrill_core::issuance::spine::Spine;

@@ -7,7 +7,7 @@
 //! Invariants: a row's number is its position in its stream; knowledge about a stream never shrinks, whoever loses it;
 //! a boot starts with what its disk held.
 //!
-//! Spec: docs/cluster/issuance.md, Rows.
+//! Spec: src/core/spec/issuance.md, Rows.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;

@@ -4,7 +4,7 @@
 //! may apply to what happened, and adds the cost of connections: redialling, a connection that died silently, frames
 //! that the network still loses. It never reads a node.
 //!
-//! Spec: docs/cluster/gossip.md, Bounds after a heal.
+//! Spec: src/core/spec/gossip.md, Bounds after a heal.
 //!
 //! P is the longest push interval of the drill (on its host's slowest clock), p the longest jittered round 1.2 P,
 //! S the longest suspicion timeout, L the longest frame delay, d the diameter of the graph of seeds.

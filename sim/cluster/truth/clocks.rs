@@ -6,7 +6,7 @@
 //! that are wrong in the same way, at once or while a reading of the first still counts, may confirm each other, and from then on
 //! nothing is required of the tip.
 //!
-//! Spec: docs/cluster/issuance.md, The present.
+//! Spec: src/core/spec/issuance.md, The present.
 
 use std::time::Duration;
 

@@ -13,7 +13,7 @@
 //! do without; where more than half of the clocks are wrong, or one of two is after two had agreed on a wrong time. If nodes differ in settings that they have to share, most
 //! of all hosts have to run and have the same ones.
 //!
-//! Spec: docs/cluster/issuance.md, Election; What partitions do.
+//! Spec: src/core/spec/issuance.md, Election; What partitions do.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -2,7 +2,7 @@
 //!
 //! Written apart from the core's own folding, which it judges.
 //!
-//! Spec: docs/cluster/gossip.md, Folded boots.
+//! Spec: src/core/spec/gossip.md, Folded boots.
 
 use firedrill_core::id::{Cell, Incarnation, NodeId};
 use firedrill_core::wire::message::{Cells, Counters, Folds};

@@ -6,7 +6,7 @@
 //!
 //! A fold that lack of room forced may lose counts. The cells that it covers are exempt.
 //!
-//! Spec: docs/cluster/gossip.md, Counters; Folded boots.
+//! Spec: src/core/spec/gossip.md, Counters; Folded boots.
 
 use std::collections::{BTreeMap, VecDeque};
 

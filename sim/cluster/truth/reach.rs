@@ -6,7 +6,7 @@
 //!
 //! Absent: code coverage. A rule is covered when the case for which it exists occurred, not when its line ran.
 //!
-//! Spec: docs/cluster/gossip.md; the decisions are its own.
+//! Spec: src/core/spec/gossip.md; the decisions are its own.
 
 use std::collections::BTreeSet;
 

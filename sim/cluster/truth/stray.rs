@@ -11,7 +11,7 @@
 //! nor do old frames that meet a note everywhere: the cluster was undisturbed when the old boot ended, and they come
 //! after every record is pruned and before any note expires.
 //!
-//! Spec: docs/cluster/gossip.md, Tombstones and reap memory; Unmoved watermark; Refused return.
+//! Spec: src/core/spec/gossip.md, Tombstones and reap memory; Unmoved watermark; Refused return.
 
 use std::time::Duration;
 

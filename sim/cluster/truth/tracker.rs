@@ -4,7 +4,7 @@
 //! This is the oracles' own record: it follows the events and the document, and never asks a node when it heard
 //! somebody. A step that changed neither costs a few comparisons.
 //!
-//! Spec: docs/cluster/gossip.md, Liveness; What counts as heard; Hearsay hides nobody.
+//! Spec: src/core/spec/gossip.md, Liveness; What counts as heard; Hearsay hides nobody.
 
 use std::collections::BTreeSet;
 

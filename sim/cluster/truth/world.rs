@@ -6,7 +6,7 @@
 //! Invariants: ids are sorted, so a [`PeerIx`] compares like its id; the truth about counters never shrinks. Absent:
 //! anything that a node says about itself, except the incarnation with which it booted and the cell that it wrote.
 //!
-//! Spec: docs/cluster/gossip.md, Bounds after a heal (steady state); Boots a millisecond apart.
+//! Spec: src/core/spec/gossip.md, Bounds after a heal (steady state); Boots a millisecond apart.
 
 mod counters;
 mod faults;

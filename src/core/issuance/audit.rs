@@ -9,7 +9,7 @@
 //! Cost: streaks of rows that repeat each other are sorted, and windows are processed as intervals. There is no step
 //! for each window, nor for each row unless rows overlap.
 //!
-//! Spec: docs/cluster/issuance.md, Audit.
+//! Spec: src/core/spec/issuance.md, Audit.
 
 #[cfg(test)]
 mod tests;

@@ -3,7 +3,7 @@
 //! Key and amount of a window follow from the configuration alone. Most windows of a busy spine have their own row,
 //! but a row may also issue for several windows, or skip some that no node could seal.
 //!
-//! Spec: docs/cluster/issuance.md, Rows.
+//! Spec: src/core/spec/issuance.md, Rows.
 
 use super::spine::{Entry, Spine};
 use super::window::Window;

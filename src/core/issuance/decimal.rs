@@ -9,7 +9,7 @@
 //!
 //! Absent: signs, exponents, division, subtraction.
 //!
-//! Spec: docs/cluster/issuance.md, Rows.
+//! Spec: src/core/spec/issuance.md, Rows.
 
 use alloc::format;
 use core::fmt;

@@ -8,7 +8,7 @@
 //! Absent: a clock, a memory, messages. The machine measures silence, sends the questions and keeps the promotion
 //! until it is sealed.
 //!
-//! Spec: docs/cluster/issuance.md, Election.
+//! Spec: src/core/spec/issuance.md, Election.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;

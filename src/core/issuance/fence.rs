@@ -21,7 +21,7 @@
 //! [`intent`] decides that: an issuer renews, a successor claims, and neither does if it could not seal. Also absent: the disk and the network; the machine transports [`Request`]s and [`Reply`]s
 //! and stores epochs.
 //!
-//! Spec: docs/cluster/issuance.md, Fencing.
+//! Spec: src/core/spec/issuance.md, Fencing.
 
 mod elector;
 mod waiver;

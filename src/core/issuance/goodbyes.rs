@@ -11,7 +11,7 @@
 //!
 //! Absent: what a goodbye allows, which `machine/handover.rs` decides.
 //!
-//! Spec: docs/cluster/issuance.md, Handover.
+//! Spec: src/core/spec/issuance.md, Handover.
 
 use alloc::collections::BTreeMap;
 

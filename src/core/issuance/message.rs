@@ -3,7 +3,7 @@
 //! They travel in the envelope of every frame. A node that does not know a kind rejects it as an unreadable payload,
 //! and nothing else breaks. Each request has a round, which its answer repeats.
 //!
-//! Spec: docs/cluster/issuance.md, Election; Replication; Fencing.
+//! Spec: src/core/spec/issuance.md, Election; Replication; Fencing.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

@@ -9,7 +9,7 @@
 //!
 //! Absent: the rows.
 //!
-//! Spec: docs/cluster/issuance.md, Missing rows.
+//! Spec: src/core/spec/issuance.md, Missing rows.
 
 use alloc::collections::BTreeMap;
 use core::ops::Bound;

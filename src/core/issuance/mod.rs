@@ -4,7 +4,7 @@
 //! [`decimal`] and [`window`] are arithmetic; [`row`] is what is sealed; [`spine`] holds all rows, merges them and folds them into one lease; [`audit`] adds them up, [`coverage`] finds the row for a window; [`present`] knows the time; [`seal`], [`election`] and [`fence`]
 //! decide, as pure functions or small machines.
 //!
-//! Spec: docs/cluster/issuance.md, Role.
+//! Spec: src/core/spec/issuance.md, Role.
 
 pub mod audit;
 pub mod coverage;

@@ -7,7 +7,7 @@
 //!
 //! Absent: what is sealed and which rows count; the machine uses this module for both.
 //!
-//! Spec: docs/cluster/issuance.md, The present.
+//! Spec: src/core/spec/issuance.md, The present.
 
 use alloc::vec::Vec;
 

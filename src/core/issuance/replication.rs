@@ -11,7 +11,7 @@
 //!
 //! Absent: rows; [`super::spine`] takes them and cuts pages.
 //!
-//! Spec: docs/cluster/issuance.md, Replication.
+//! Spec: src/core/spec/issuance.md, Replication.
 
 use alloc::vec::Vec;
 

@@ -12,7 +12,7 @@
 //!
 //! Absent: who may seal, and when; whether a row is durable.
 //!
-//! Spec: docs/cluster/issuance.md, Rows; Merge of rows.
+//! Spec: src/core/spec/issuance.md, Rows; Merge of rows.
 
 #[cfg(test)]
 mod tests;

@@ -6,7 +6,7 @@
 //!
 //! Absent: making the row durable.
 //!
-//! Spec: docs/cluster/issuance.md, Seal.
+//! Spec: src/core/spec/issuance.md, Seal.
 
 use core::fmt;
 

@@ -5,7 +5,7 @@
 //!
 //! Absent: what a node does about a difference; the machine decides that.
 //!
-//! Spec: docs/cluster/issuance.md, Settings that differ.
+//! Spec: src/core/spec/issuance.md, Settings that differ.
 
 use alloc::collections::BTreeMap;
 use alloc::format;

@@ -20,7 +20,7 @@
 //! Absent: a node's own rows on their way to the disk, the disk, and any bound: rows are money and are never
 //! forgotten, and each boot that seals adds an origin.
 //!
-//! Spec: docs/cluster/issuance.md, Rows; Lease; Merge of rows; Replication; The present.
+//! Spec: src/core/spec/issuance.md, Rows; Lease; Merge of rows; Replication; The present.
 
 mod contest;
 mod stream;

@@ -2,7 +2,7 @@
 //!
 //! Absent: when issuance counts as standing still; the machine knows the times.
 //!
-//! Spec: docs/cluster/issuance.md, Standstill.
+//! Spec: src/core/spec/issuance.md, Standstill.
 
 use core::fmt;
 

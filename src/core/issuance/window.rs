@@ -9,7 +9,7 @@
 //!
 //! Absent: the clock itself, and windows before the genesis.
 //!
-//! Spec: docs/cluster/issuance.md, Ticks and windows.
+//! Spec: src/core/spec/issuance.md, Ticks and windows.
 
 use core::fmt;
 

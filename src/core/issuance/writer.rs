@@ -8,7 +8,7 @@
 //!
 //! Absent: the disk.
 //!
-//! Spec: docs/cluster/issuance.md, Disk; Seal; Fencing.
+//! Spec: src/core/spec/issuance.md, Disk; Seal; Fencing.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

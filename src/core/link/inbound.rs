@@ -11,7 +11,7 @@
 //!
 //! Absent: writing. Nothing is ever answered on an accepted connection.
 //!
-//! Spec: docs/cluster/gossip.md, Connection policy; Limits; Charged stranger; Idle limit; Oldest stranger makes room.
+//! Spec: src/core/spec/gossip.md, Connection policy; Limits; Charged stranger; Idle limit; Oldest stranger makes room.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

@@ -4,7 +4,7 @@
 //! strangers opened; a cluster needs both, since replies never travel back over an accepted connection. No connection
 //! says anything about liveness. The machines refer to connections by number and never touch one.
 //!
-//! Spec: docs/cluster/gossip.md, Connection policy; Limits; Idle limit; Redial the silent; Oldest stranger makes room.
+//! Spec: src/core/spec/gossip.md, Connection policy; Limits; Idle limit; Redial the silent; Oldest stranger makes room.
 
 pub(crate) mod inbound;
 pub(crate) mod outbound;

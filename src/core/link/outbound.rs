@@ -6,7 +6,7 @@
 //! [`Outbound::next_wake`] costs nothing: it is a lower bound over all targets, lowered as they change and made exact again by [`Outbound::wake`].
 //! So a wake-up may find nothing due, but never twice at the same time.
 //!
-//! Spec: docs/cluster/gossip.md, Connection policy; Limits; Redial the silent.
+//! Spec: src/core/spec/gossip.md, Connection policy; Limits; Redial the silent.
 
 use alloc::collections::BTreeMap;
 use alloc::string::ToString as _;

@@ -9,7 +9,7 @@
 //!
 //! Absent: any notion of the peer being up or down. An unheard peer is dialled again, never given up.
 //!
-//! Spec: docs/cluster/gossip.md, Connection policy; Limits; Redial the silent.
+//! Spec: src/core/spec/gossip.md, Connection policy; Limits; Redial the silent.
 
 use alloc::collections::VecDeque;
 use core::net::SocketAddr;

@@ -2,10 +2,10 @@
 //!
 //! Absent: how records merge, and where pushes go. They have their own files.
 //!
-//! Spec: docs/cluster/gossip.md, Membership merge; Liveness; View; Refutation.
+//! Spec: src/core/spec/gossip.md, Membership merge; Liveness; View; Refutation.
 //!
-//! Rules: docs/cluster/gossip.md, Echo exemption; New counter cell; Leave without a record; What counts as heard.
-//! More rules: docs/cluster/gossip.md, Hearsay hides nobody; Refused return.
+//! Rules: src/core/spec/gossip.md, Echo exemption; New counter cell; Leave without a record; What counts as heard.
+//! More rules: src/core/spec/gossip.md, Hearsay hides nobody; Refused return.
 
 use crate::facts::Facts;
 use crate::id::Incarnation;

@@ -1,6 +1,6 @@
 //! Which members fold, as far as their own pushes have shown.
 //!
-//! Spec: docs/cluster/gossip.md, Peers that do not fold.
+//! Spec: src/core/spec/gossip.md, Peers that do not fold.
 
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;

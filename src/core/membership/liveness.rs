@@ -3,7 +3,7 @@
 //! Silence runs on the monotonic clock. After two push intervals a member is suspect (a warning), after a
 //! suspicion timeout it leaves the view. Connections play no part.
 //!
-//! Spec: docs/cluster/gossip.md, Liveness; What counts as heard; Hearsay hides nobody; Refused return.
+//! Spec: src/core/spec/gossip.md, Liveness; What counts as heard; Hearsay hides nobody; Refused return.
 
 use core::net::SocketAddr;
 

@@ -8,10 +8,10 @@
 //!
 //! Absent: any meaning of a connection. A closed one is no departure, an open one no sign of life.
 //!
-//! Spec: docs/cluster/gossip.md, Membership merge; Liveness; View; Tombstones and reap memory.
+//! Spec: src/core/spec/gossip.md, Membership merge; Liveness; View; Tombstones and reap memory.
 //!
-//! Rules: docs/cluster/gossip.md, Echo exemption; Leave without a record; Unmoved watermark; What counts as heard.
-//! More rules: docs/cluster/gossip.md, Hearsay hides nobody; Refused return; Duplicate id.
+//! Rules: src/core/spec/gossip.md, Echo exemption; Leave without a record; Unmoved watermark; What counts as heard.
+//! More rules: src/core/spec/gossip.md, Hearsay hides nobody; Refused return; Duplicate id.
 
 pub(crate) mod decisions;
 mod folding;

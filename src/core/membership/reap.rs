@@ -4,7 +4,7 @@
 //! A note refuses records of its member at its incarnation or below for 20 S. It is local, never gossiped, and
 //! never applies to a higher incarnation. When the memory is full its oldest note makes room.
 //!
-//! Spec: docs/cluster/gossip.md, Tombstones and reap memory; Tables forget; Refused return.
+//! Spec: src/core/spec/gossip.md, Tombstones and reap memory; Tables forget; Refused return.
 
 use alloc::collections::BTreeMap;
 use core::net::SocketAddr;

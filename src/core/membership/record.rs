@@ -3,7 +3,7 @@
 //! The higher incarnation wins; at equal incarnation, left beats alive; at equal status, the greater address and
 //! then the greater facts win, only to keep the merge commutative.
 //!
-//! Spec: docs/cluster/gossip.md, Membership merge.
+//! Spec: src/core/spec/gossip.md, Membership merge.
 
 use crate::wire::message::MemberRecord;
 

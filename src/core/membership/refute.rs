@@ -10,7 +10,7 @@
 //! node that knows its incarnation drops frames of ours at the same one as replays, with nothing left to refute (the
 //! "colliding refutations" rule).
 //!
-//! Spec: docs/cluster/gossip.md, Refutation; New counter cell; Duplicate id.
+//! Spec: src/core/spec/gossip.md, Refutation; New counter cell; Duplicate id.
 
 use alloc::collections::VecDeque;
 

@@ -2,7 +2,7 @@
 //!
 //! Absent: connections. An address is a target whether or not anybody can be reached there.
 //!
-//! Spec: docs/cluster/gossip.md, Rounds; Departure.
+//! Spec: src/core/spec/gossip.md, Rounds; Departure.
 
 use alloc::collections::BTreeSet;
 use alloc::sync::Arc;

@@ -1,6 +1,6 @@
 //! What other members have told this node: of their documents, and of who has lived lately.
 //!
-//! Spec: docs/cluster/gossip.md, Folded boots; Large clusters.
+//! Spec: src/core/spec/gossip.md, Folded boots; Large clusters.
 
 use alloc::collections::BTreeSet;
 use alloc::sync::Arc;

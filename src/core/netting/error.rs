@@ -1,6 +1,6 @@
 //! Why a call was refused: one type, with codes for callers.
 //!
-//! Spec: docs/cluster/netting.md, Refusals.
+//! Spec: src/core/spec/netting.md, Refusals.
 
 use alloc::string::String;
 

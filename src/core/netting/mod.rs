@@ -2,7 +2,7 @@
 //!
 //! Absent: the store itself, and who talks to it over which wire.
 //!
-//! Spec: docs/cluster/netting.md.
+//! Spec: src/core/spec/netting.md.
 
 pub mod error;
 pub mod machine;

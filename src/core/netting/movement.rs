@@ -6,7 +6,7 @@
 //!
 //! Absent: balances, and whether a movement can be paid; that is the store's to say.
 //!
-//! Spec: docs/cluster/netting.md, Movements.
+//! Spec: src/core/spec/netting.md, Movements.
 
 #[cfg(test)]
 mod tests;

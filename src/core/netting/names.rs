@@ -1,6 +1,6 @@
 //! Names of accounts, currencies, keys, scopes and sessions. Each is checked once, when it is created.
 //!
-//! Spec: docs/cluster/netting.md, Movements.
+//! Spec: src/core/spec/netting.md, Movements.
 
 use alloc::format;
 use alloc::sync::Arc;

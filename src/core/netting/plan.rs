@@ -6,7 +6,7 @@
 //!
 //! A plan depends only on the movements and the width: a settle that is resumed plans the same chunks.
 //!
-//! Spec: docs/cluster/netting.md, Settle.
+//! Spec: src/core/spec/netting.md, Settle.
 
 #[cfg(test)]
 mod tests;

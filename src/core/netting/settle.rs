@@ -10,7 +10,7 @@
 //!
 //! Absent: when to settle, what to do about a failure, and the store.
 //!
-//! Spec: docs/cluster/netting.md, Settle.
+//! Spec: src/core/spec/netting.md, Settle.
 
 #[cfg(test)]
 mod tests;

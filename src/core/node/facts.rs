@@ -2,7 +2,7 @@
 //!
 //! At one incarnation the greater facts win the merge, so a value that only rises spreads without a refutation.
 //!
-//! Spec: docs/cluster/gossip.md, Membership merge.
+//! Spec: src/core/spec/gossip.md, Membership merge.
 
 use alloc::string::String;
 

@@ -2,7 +2,7 @@
 //!
 //! The rules and their reasons are in [`crate::foreign`].
 //!
-//! Spec: docs/cluster/gossip.md, Peers that do not fold.
+//! Spec: src/core/spec/gossip.md, Peers that do not fold.
 
 use alloc::sync::Arc;
 use alloc::vec::Vec;

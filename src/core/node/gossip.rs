@@ -5,7 +5,7 @@
 //! push. Every push has the sender's [inventory](crate::wire::inventory), which shows what it lacks and who has lived lately, and
 //! what changed in its document in the last rounds. So news spreads like a rumour, and who misses it asks for it.
 //!
-//! Spec: docs/cluster/gossip.md, Large clusters.
+//! Spec: src/core/spec/gossip.md, Large clusters.
 
 use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::sync::Arc;

@@ -2,7 +2,7 @@
 //!
 //! Absent: any decision. The issuance knows ids; addresses, sequence numbers and frames belong to the node.
 //!
-//! Spec: docs/cluster/issuance.md, Replication.
+//! Spec: src/core/spec/issuance.md, Replication.
 
 use alloc::sync::Arc;
 use core::net::SocketAddr;

@@ -1,6 +1,6 @@
 //! What others push becomes part of this node's document, and what earlier boots counted is folded.
 //!
-//! Spec: docs/cluster/gossip.md, Receive path (step 8); Counters; Folded boots; New counter cell.
+//! Spec: src/core/spec/gossip.md, Receive path (step 8); Counters; Folded boots; New counter cell.
 
 use alloc::sync::Arc;
 

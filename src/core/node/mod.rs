@@ -7,7 +7,7 @@
 //!
 //! Absent: connections, bytes, MACs (see [`crate::endpoint`]), and any state that survives a boot.
 //!
-//! Spec: docs/cluster/gossip.md, Receive path; Rounds; Departure; Unmoved watermark; What counts as heard; Hearsay hides nobody.
+//! Spec: src/core/spec/gossip.md, Receive path; Rounds; Departure; Unmoved watermark; What counts as heard; Hearsay hides nobody.
 
 mod facts;
 mod foreign;

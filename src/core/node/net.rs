@@ -2,7 +2,7 @@
 //!
 //! Absent: any decision.
 //!
-//! Spec: docs/cluster/netting.md, Session.
+//! Spec: src/core/spec/netting.md, Session.
 
 use super::Node;
 use crate::io::{Event, NodeInput, NodeOutput, Outbox, Refusal};

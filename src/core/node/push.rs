@@ -2,7 +2,7 @@
 //!
 //! Absent: whom a large cluster pushes to (see [`super::gossip`]).
 //!
-//! Spec: docs/cluster/gossip.md, Rounds; Parts of a document.
+//! Spec: src/core/spec/gossip.md, Rounds; Parts of a document.
 
 use alloc::sync::Arc;
 use core::net::SocketAddr;

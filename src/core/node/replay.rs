@@ -3,7 +3,7 @@
 //! A frame at or below its sender's watermark is a replay. The number of rows is limited: a sender without a record
 //! loses its row after a tombstone window, and new senders are refused while the table is full.
 //!
-//! Spec: docs/cluster/gossip.md, Receive path (step 6); Tables forget; Unmoved watermark; Bounds before the merge.
+//! Spec: src/core/spec/gossip.md, Receive path (step 6); Tables forget; Unmoved watermark; Bounds before the merge.
 
 use alloc::vec::Vec;
 

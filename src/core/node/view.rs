@@ -2,7 +2,7 @@
 //!
 //! Absent: any input for decisions. A view is a copy; the node never reads it back.
 //!
-//! Spec: docs/cluster/gossip.md, View; Health; What counts as heard.
+//! Spec: src/core/spec/gossip.md, View; Health; What counts as heard.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

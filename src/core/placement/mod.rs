@@ -9,7 +9,7 @@
 //!
 //! Absent: which nodes are up. A scope keeps its owner while that node is down.
 //!
-//! Spec: docs/cluster/netting.md, Placement.
+//! Spec: src/core/spec/netting.md, Placement.
 
 #[cfg(test)]
 mod tests;

@@ -11,7 +11,7 @@
 //!
 //! Absent: numbers of keys (`key_id` is always 0, and a receiver tries each secret that it accepts), encryption.
 //!
-//! Spec: docs/cluster/gossip.md, Wire and envelope; Receive path (steps 2 to 4).
+//! Spec: src/core/spec/gossip.md, Wire and envelope; Receive path (steps 2 to 4).
 
 mod canonical;
 

@@ -8,7 +8,7 @@
 //!
 //! Absent: the end of the stream. A frame that was cut short is simply never returned.
 //!
-//! Spec: docs/cluster/gossip.md, Wire and envelope; Receive path (step 1).
+//! Spec: src/core/spec/gossip.md, Wire and envelope; Receive path (step 1).
 
 use bytes::{Buf as _, Bytes, BytesMut};
 

@@ -3,7 +3,7 @@
 //! It travels as text: base64 of 8 bytes for each member, in the order of ids, and 8 for the counts of nodes without a record.
 //! A question mark in front asks the receiver for what the sender lacks.
 //!
-//! Spec: docs/cluster/gossip.md, Large clusters.
+//! Spec: src/core/spec/gossip.md, Large clusters.
 
 use alloc::string::String;
 use alloc::vec::Vec;

@@ -6,7 +6,7 @@
 //! The types that travel tolerate unknown fields (a newer node may add some). A value that breaks its rule is an error
 //! here; the receive path then leaves out the entry that holds it (`wire::salvage`).
 //!
-//! Spec: docs/cluster/gossip.md, Wire and envelope; Optional fields.
+//! Spec: src/core/spec/gossip.md, Wire and envelope; Optional fields.
 
 use alloc::string::String;
 use alloc::sync::Arc;

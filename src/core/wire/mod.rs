@@ -4,7 +4,7 @@
 //! receive path spans three layers: step 1 in [`frame`], steps 2 to 4 in [`envelope`],
 //! steps 5 to 8 in the node.
 //!
-//! Spec: docs/cluster/gossip.md, Wire and envelope; Receive path.
+//! Spec: src/core/spec/gossip.md, Wire and envelope; Receive path.
 
 pub(crate) mod encoded;
 pub mod envelope;

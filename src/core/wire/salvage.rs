@@ -6,7 +6,7 @@
 //!
 //! Absent: any repair. An entry is taken as it is or not at all.
 //!
-//! Spec: docs/cluster/gossip.md, Receive path (step 7); Optional fields.
+//! Spec: src/core/spec/gossip.md, Receive path (step 7); Optional fields.
 
 use alloc::format;
 use alloc::string::{String, ToString as _};

@@ -3,7 +3,7 @@
 //! Every line has a record, so a reader needs no special case for a header or a trailer. A checksum covers the text of the record
 //! as it stands in the file, so a file stays valid when records get new fields.
 //!
-//! Spec: docs/cluster/netting.md, Archive format.
+//! Spec: src/core/spec/netting.md, Archive format.
 
 use serde::Deserialize;
 

@@ -1,4 +1,4 @@
-"""A follower of the settled sessions, as docs/cluster/netting.md describes it."""
+"""A follower of the settled sessions, as src/core/spec/netting.md describes it."""
 
 import json
 import random

@@ -1,4 +1,4 @@
-"""Sends payments as docs/cluster/netting.md tells callers to, and writes each answer into the books."""
+"""Sends payments as src/core/spec/netting.md tells callers to, and writes each answer into the books."""
 
 import itertools
 import random

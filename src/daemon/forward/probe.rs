@@ -7,7 +7,7 @@
 //! connection. An established one outlasts an expired certificate, a new firewall rule or a listener that accepts no more, but
 //! forwarding needs a new one whenever its pool is busy.
 //!
-//! Spec: docs/cluster/netting.md, Unreachable nodes.
+//! Spec: src/core/spec/netting.md, Unreachable nodes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -5,7 +5,7 @@
 //!
 //! A caller that hangs up changes nothing: the call is completed all the same, and repeating it shows the result.
 //!
-//! Spec: docs/cluster/netting.md, Refusals.
+//! Spec: src/core/spec/netting.md, Refusals.
 
 mod books;
 mod read;

@@ -1,6 +1,6 @@
 //! Refusals of netting requests as answers: a code, what is wrong, and what to do.
 //!
-//! Spec: docs/cluster/netting.md, Refusals.
+//! Spec: src/core/spec/netting.md, Refusals.
 
 use std::net::SocketAddr;
 

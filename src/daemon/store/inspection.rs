@@ -1,7 +1,7 @@
 //! Looks for rows of the ledger that were altered, as long as the node runs: at its start for a moment as fast as it can, then
 //! slowly. Meanwhile it stores the node's uptime, by which rows age.
 //!
-//! Spec: docs/cluster/netting.md, What is altered; Time.
+//! Spec: src/core/spec/netting.md, What is altered; Time.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;

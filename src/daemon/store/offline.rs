@@ -1,6 +1,6 @@
 //! What an operator does to a store while no node uses it: `--seal` and `--repair`.
 //!
-//! Spec: docs/cluster/netting.md, What is altered; Upgrades.
+//! Spec: src/core/spec/netting.md, What is altered; Upgrades.
 
 use std::fmt::Write as _;
 use std::path::Path;

@@ -2,7 +2,7 @@
 //!
 //! Invariant: with a folder, a row is deleted only once it is in a finished file.
 //!
-//! Spec: docs/cluster/operate.md, The archive; docs/cluster/netting.md, What is old.
+//! Spec: docs/cluster/operate.md, The archive; src/core/spec/netting.md, What is old.
 
 use std::convert::Infallible;
 use std::error::Error as _;

@@ -5,7 +5,7 @@
 //!
 //! Invariant: a failed payment alone never takes the node out of service. All nodes lose their connections at once.
 //!
-//! Spec: docs/cluster/netting.md, When a node is in service.
+//! Spec: src/core/spec/netting.md, When a node is in service.
 
 use std::convert::Infallible;
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -1,6 +1,6 @@
 //! Why a call of the netting failed, and whether to repeat it.
 //!
-//! Spec: docs/cluster/netting.md, Refusals.
+//! Spec: src/core/spec/netting.md, Refusals.
 
 use firedrill_core::id::NodeId;
 use firedrill_core::netting::error::NettingError;

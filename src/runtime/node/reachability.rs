@@ -1,6 +1,6 @@
 //! What take-over shares with the rest of a node: its standing, and the probes of the forwarding path.
 //!
-//! Spec: docs/cluster/netting.md, Unreachable nodes.
+//! Spec: src/core/spec/netting.md, Unreachable nodes.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

@@ -2,7 +2,7 @@
 //!
 //! A probe looks for frozen accounts, so the answer does not depend on callers: none come to a node that is not ready.
 //!
-//! Spec: docs/cluster/netting.md, When a node is in service.
+//! Spec: src/core/spec/netting.md, When a node is in service.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;

@@ -1,6 +1,6 @@
 //! Drives the core's [`Takeover`] on a ledger, and reports its state.
 //!
-//! Spec: docs/cluster/netting.md, Take-over.
+//! Spec: src/core/spec/netting.md, Take-over.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -32,7 +32,7 @@ impl Oracle for CellFollowsBoot {
                     incarnation is refuted or folded",
         why: "With a cell for every refutation, the document would outgrow every frame. With one cell for two boots, \
          the smaller count of the two would be lost. So a boot keeps its cell unless another boot may be using it.",
-        source: "docs/cluster/gossip.md, Counters; New counter cell",
+        source: "src/core/spec/gossip.md, Counters; New counter cell",
         liveness: false,
     };
     const WHEN: When = When::News;

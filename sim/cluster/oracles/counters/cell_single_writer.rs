@@ -36,7 +36,7 @@ impl Oracle for CellSingleWriter {
                     same millisecond or a clock is set back",
         why: "Cells merge by maximum, which is right only while a single boot writes a cell: of two writers, the \
          smaller count would vanish in the larger one.",
-        source: "docs/cluster/gossip.md, Counters (a node adds to its present cell alone); New counter cell; Boots a millisecond apart",
+        source: "src/core/spec/gossip.md, Counters (a node adds to its present cell alone); New counter cell; Boots a millisecond apart",
         liveness: false,
     };
     const WHEN: When = When::Active;

@@ -35,7 +35,7 @@ impl Oracle for CounterBounded {
                     were made",
         why: "A counter is a lower bound of what was counted. Each cell has one writer, so a cell that holds more \
          than its writer added counts things that never happened.",
-        source: "docs/cluster/gossip.md, Counters (a lower bound of the truth, as cells and sum saturate); Folded boots",
+        source: "src/core/spec/gossip.md, Counters (a lower bound of the truth, as cells and sum saturate); Folded boots",
         liveness: false,
     };
     const WHEN: When = When::Document;

@@ -35,7 +35,7 @@ impl Oracle for CounterMonotonic {
                     increments at once",
         why: "Counters only grow, and readers may act on them: a value that falls takes back something that was \
          already shown. So cells are merged by maximum, and leave only with a sum that holds them.",
-        source: "docs/cluster/gossip.md, Counters (cells merge by maximum); Folded boots",
+        source: "src/core/spec/gossip.md, Counters (cells merge by maximum); Folded boots",
         liveness: false,
     };
 

@@ -64,7 +64,7 @@ impl Oracle for CountersExact {
                     would",
         why: "What a node counted while it was cut off must be there once the cut is over: a partition may delay an \
          increment, never lose it.",
-        source: "docs/cluster/gossip.md, Counters (nothing is lost by a partition)",
+        source: "src/core/spec/gossip.md, Counters (nothing is lost by a partition)",
         liveness: true,
     };
 

@@ -1,6 +1,6 @@
 //! Oracles of the counters.
 //!
-//! Spec: docs/cluster/gossip.md.
+//! Spec: src/core/spec/gossip.md.
 
 pub(super) mod cell_follows_boot;
 pub(super) mod cell_single_writer;

@@ -43,7 +43,7 @@ impl Oracle for DeadLeavesView {
                     pauses; on a healthy network, its goodbye removes it at once",
         why: "A member that is gone has to stop receiving work within a known time. Without the bound, a dead member \
          might stay for as long as others mention it.",
-        source: "docs/cluster/gossip.md, Bounds after a heal (a dead member leaves a view)",
+        source: "src/core/spec/gossip.md, Bounds after a heal (a dead member leaves a view)",
         liveness: false,
     };
 

@@ -39,7 +39,7 @@ impl Oracle for DepartsInTime {
         invariant: "a node that was asked to leave is gone a quarter of a second later",
         why: "A person or a program that stops a service waits for it. A departure is a courtesy to the peers; if it \
          waited for a dead peer, it would hold up every deployment.",
-        source: "docs/cluster/gossip.md, Departure",
+        source: "src/core/spec/gossip.md, Departure",
         liveness: false,
     };
     const WHEN: When = When::News;

@@ -47,7 +47,7 @@ impl Oracle for DialsPaced {
         invariant: "a node pauses between two dials of one target",
         why: "A refusal comes back at once. Without a pause, the next dial would follow at once as well, and all \
          peers would dial a restarting node as fast as they can.",
-        source: "docs/cluster/gossip.md, Connection policy; Limits (dial back-off)",
+        source: "src/core/spec/gossip.md, Connection policy; Limits (dial back-off)",
         liveness: false,
     };
     const WHEN: When = When::Connections;

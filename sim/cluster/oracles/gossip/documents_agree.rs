@@ -21,7 +21,7 @@ impl Oracle for DocumentsAgree {
         invariant: "after recovery, every running node has the current record of every other",
         why: "Views are made from records. While nodes hold different records of a running member, one of them \
          pushes to the wrong address or waits for a boot that is over.",
-        source: "docs/cluster/gossip.md, Bounds after a heal; Membership merge",
+        source: "src/core/spec/gossip.md, Bounds after a heal; Membership merge",
         liveness: true,
     };
 

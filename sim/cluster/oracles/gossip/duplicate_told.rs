@@ -47,7 +47,7 @@ impl Oracle for DuplicateTold {
                     record within one tombstone window",
         why: "Two hosts with one id compete for as long as both run. No rule can settle that: a person has to stop \
          one of them, and has to be informed.",
-        source: "docs/cluster/gossip.md, Duplicate id",
+        source: "src/core/spec/gossip.md, Duplicate id",
         liveness: false,
     };
     const WHEN: When = When::News;

@@ -31,7 +31,7 @@ impl Oracle for FarewellFirst {
         invariant: "a departing node sends its goodbye ahead of queued frames",
         why: "When a node stops, its queues may hold minutes of pushes. Last words that wait behind them are written \
          too late, and peers learn of the departure only from the silence.",
-        source: "docs/cluster/gossip.md, Departure",
+        source: "src/core/spec/gossip.md, Departure",
         liveness: false,
     };
     const WHEN: When = When::Connections;

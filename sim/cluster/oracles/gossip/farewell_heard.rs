@@ -60,7 +60,7 @@ impl Oracle for FarewellHeard {
                     member from its view",
         why: "A member says goodbye so that it gets no more work at once. If a farewell is heard but ignored, \
          callers talk to nobody until the silence has been long enough.",
-        source: "docs/cluster/gossip.md, Departure; View; Leave without a record",
+        source: "src/core/spec/gossip.md, Departure; View; Leave without a record",
         liveness: false,
     };
     const WHEN: When = When::Active;

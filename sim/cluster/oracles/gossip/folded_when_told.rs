@@ -55,7 +55,7 @@ impl Oracle for FoldedWhenTold {
                     member, and only if all running members support folding",
         why: "A boot that was killed may have told its last counts to a single member. If its node folds before that \
          member has spoken, these counts are lost, though somebody had them.",
-        source: "docs/cluster/gossip.md, Folded boots; Peers that do not fold",
+        source: "src/core/spec/gossip.md, Folded boots; Peers that do not fold",
         liveness: false,
     };
     const WHEN: When = When::News;

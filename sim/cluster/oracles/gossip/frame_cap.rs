@@ -26,7 +26,7 @@ impl Oracle for FrameCap {
         why: "A receiver closes the connection on a longer frame before it reads it. A sender that does not respect \
          the cap is cut off by everybody and considered dead; one that stops below the cap delays its peers for \
          nothing.",
-        source: "docs/cluster/gossip.md, Wire and envelope (a sender holds the same cap)",
+        source: "src/core/spec/gossip.md, Wire and envelope (a sender holds the same cap)",
         liveness: false,
     };
     const WHEN: When = When::Active;

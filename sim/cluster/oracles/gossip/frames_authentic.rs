@@ -69,7 +69,7 @@ impl Oracle for FramesAuthentic {
         why: "Anyone who can forge a member's frames can make it leave, move it to another address or count in its \
          name. So a frame counts only if its sender is who it claims to be, is in this cluster, and not a byte was \
          changed.",
-        source: "docs/cluster/gossip.md, Wire and envelope; Receive path (steps 3 to 5)",
+        source: "src/core/spec/gossip.md, Wire and envelope; Receive path (steps 3 to 5)",
         liveness: false,
     };
     const WHEN: When = When::Active;

@@ -29,7 +29,7 @@ impl Oracle for IdleClosed {
         invariant: "an inbound connection that delivers no whole frame within the idle limit is closed",
         why: "A connection costs the other side next to nothing. Half a frame, or an occasional byte, must not \
          occupy one of the few places.",
-        source: "docs/cluster/gossip.md, Connection policy; Idle limit",
+        source: "src/core/spec/gossip.md, Connection policy; Idle limit",
         liveness: false,
     };
     const WHEN: When = When::Connections;

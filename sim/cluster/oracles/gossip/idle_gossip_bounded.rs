@@ -55,7 +55,7 @@ impl Oracle for IdleGossipBounded {
         invariant: "an idle member of a large cluster sends at most 5 times its record and inventory in a round",
         why: "Gossip that grows with the square of the cluster costs a core and megabytes a second at 64 nodes, with \
          nothing to say.",
-        source: "docs/cluster/gossip.md, Large clusters",
+        source: "src/core/spec/gossip.md, Large clusters",
         liveness: false,
     };
 

@@ -29,7 +29,7 @@ impl Oracle for IncarnationFromClock {
         invariant: "a boot begins with its wall clock in Unix milliseconds as its incarnation",
         why: "Nothing is kept on disk, so only the clock at boot puts a restart above the boot before it. A coarser \
          clock gives two boots the same number, and nobody can tell their records apart.",
-        source: "docs/cluster/gossip.md, Membership merge",
+        source: "src/core/spec/gossip.md, Membership merge",
         liveness: false,
     };
     const WHEN: When = When::News;

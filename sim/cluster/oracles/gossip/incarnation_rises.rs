@@ -39,7 +39,7 @@ impl Oracle for IncarnationRises {
                     it rises only after a fault, within the rate limits for refutations",
         why: "An incarnation says which statement of a node is the latest. If it falls, old statements win; if it \
          rises without need, everybody replaces records for nothing, as fast as frames travel.",
-        source: "docs/cluster/gossip.md, Refutation; New counter cell; Duplicate id",
+        source: "src/core/spec/gossip.md, Refutation; New counter cell; Duplicate id",
         liveness: false,
     };
     const WHEN: When = When::News;

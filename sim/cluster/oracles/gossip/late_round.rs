@@ -33,7 +33,7 @@ impl Oracle for LateRound {
                     suspicion timeout",
         why: "A node that was held up heard nobody, but the silence was its own, not theirs. Otherwise the whole \
          cluster would look dead to every node that wakes up.",
-        source: "docs/cluster/gossip.md, Hearsay hides nobody",
+        source: "src/core/spec/gossip.md, Hearsay hides nobody",
         liveness: false,
     };
 

@@ -26,7 +26,7 @@ impl Oracle for LeftByOwnWord {
                     never because of a third node's gossip",
         why: "A node that hears nothing records healthy members as left, and its records spread. If hearsay could \
          hide a member, one deaf node would evict the cluster for everybody.",
-        source: "docs/cluster/gossip.md, Hearsay hides nobody",
+        source: "src/core/spec/gossip.md, Hearsay hides nobody",
         liveness: false,
     };
     const WHEN: When = When::News;

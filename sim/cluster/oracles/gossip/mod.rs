@@ -1,6 +1,6 @@
 //! Oracles of membership and its connections.
 //!
-//! Spec: docs/cluster/gossip.md.
+//! Spec: src/core/spec/gossip.md.
 
 pub(super) mod dead_leaves_view;
 pub(super) mod departs_in_time;

@@ -46,7 +46,7 @@ impl Oracle for NoFalseReplay {
                     that sender",
         why: "If a member's frames are refused as replays, the member is not heard. If the watermark is above \
          everything that was really accepted, a healthy member that returns with a slow clock stays invisible.",
-        source: "docs/cluster/gossip.md, Receive path (step 6); Tables forget; Unmoved watermark",
+        source: "src/core/spec/gossip.md, Receive path (step 6); Tables forget; Unmoved watermark",
         liveness: false,
     };
     const WHEN: When = When::News;

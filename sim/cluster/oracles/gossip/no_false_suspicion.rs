@@ -25,7 +25,7 @@ impl Oracle for NoFalseSuspicion {
         invariant: "until the first fault nobody becomes suspect or goes down, while latency is at most half a push interval and no frame is lost",
         why: "Suspicion comes after two missed pushes. If it comes on a healthy network, with nothing lost and \
          nothing late, every warning is noise.",
-        source: "docs/cluster/gossip.md, Bounds after a heal (steady state)",
+        source: "src/core/spec/gossip.md, Bounds after a heal (steady state)",
         liveness: false,
     };
     const WHEN: When = When::News;

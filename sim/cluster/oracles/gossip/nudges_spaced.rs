@@ -41,7 +41,7 @@ impl Oracle for NudgesSpaced {
         invariant: "the extra pushes that increments trigger are rate-limited",
         why: "A service that counts often would push its whole document with every count. With the floor, many \
          increments share one push.",
-        source: "docs/cluster/gossip.md, Counters; Limits (nudge floor)",
+        source: "src/core/spec/gossip.md, Counters; Limits (nudge floor)",
         liveness: false,
     };
     const WHEN: When = When::Active;

@@ -41,7 +41,7 @@ impl Oracle for RecordsMonotone {
                     higher incarnation, or as a tombstone for that member to refute",
         why: "Merging ends only if records move in one direction. If a record moves back, or returns from below its \
          note, two peers teach each other a departed member for ever.",
-        source: "docs/cluster/gossip.md, Membership merge (rules 1 and 2); Tombstones and reap memory; Leave without a record; Unmoved watermark; Refused return",
+        source: "src/core/spec/gossip.md, Membership merge (rules 1 and 2); Tombstones and reap memory; Leave without a record; Unmoved watermark; Refused return",
         liveness: false,
     };
     const WHEN: When = When::News;

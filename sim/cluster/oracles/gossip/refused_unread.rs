@@ -32,7 +32,7 @@ impl Oracle for RefusedUnread {
         invariant: "a node reads the payloads of frames that passed the replay check, and no others",
         why: "Anyone who captured a frame can send it again, as often as the line carries it. If each replay were \
          parsed, with up to 64 KiB of text, that would be a cheap way to keep a node busy.",
-        source: "docs/cluster/gossip.md, Receive path (steps 6 and 7)",
+        source: "src/core/spec/gossip.md, Receive path (steps 6 and 7)",
         liveness: false,
     };
 

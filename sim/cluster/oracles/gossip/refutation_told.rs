@@ -33,7 +33,7 @@ impl Oracle for RefutationTold {
         why: "Until the refutation arrives, others believe that the node is gone or still in an earlier boot. \
          Numbers count within an incarnation: if they continued from the previous one, it would look as if frames \
          were lost.",
-        source: "docs/cluster/gossip.md, Refutation; Wire and envelope",
+        source: "src/core/spec/gossip.md, Refutation; Wire and envelope",
         liveness: false,
     };
     const WHEN: When = When::News;

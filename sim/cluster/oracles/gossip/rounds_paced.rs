@@ -57,7 +57,7 @@ impl Oracle for RoundsPaced {
                     unless an increment or a new fact triggers it",
         why: "Every push carries the whole document to everybody. Without a limit a busy node floods its peers, and \
          without jitter nodes that started together send together for ever.",
-        source: "docs/cluster/gossip.md, Bounds after a heal (steady state); Limits (push jitter)",
+        source: "src/core/spec/gossip.md, Bounds after a heal (steady state); Limits (push jitter)",
         liveness: false,
     };
     const WHEN: When = When::Active;

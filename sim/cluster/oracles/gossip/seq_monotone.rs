@@ -48,7 +48,7 @@ impl Oracle for SeqMonotone {
         invariant: "the frames that a node accepts from one sender strictly rise in incarnation and number as long as it remembers that sender",
         why: "Anyone who captured a frame can send it again, signature and all. Only a watermark that rises with \
          every accepted frame keeps yesterday's frame from being taken for today's.",
-        source: "docs/cluster/gossip.md, Receive path (step 6); Tables forget; Unmoved watermark",
+        source: "src/core/spec/gossip.md, Receive path (step 6); Tables forget; Unmoved watermark",
         liveness: false,
     };
     const WHEN: When = When::News;

@@ -61,7 +61,7 @@ impl Oracle for SilenceAlone {
                     suspicion",
         why: "Connections break for many reasons, and an old silence no longer counts once a member is back. If \
          anything but a complete new silence counted, members that are up would be evicted again and again.",
-        source: "docs/cluster/gossip.md, Liveness; What counts as heard",
+        source: "src/core/spec/gossip.md, Liveness; What counts as heard",
         liveness: false,
     };
     const WHEN: When = When::News;

@@ -35,7 +35,7 @@ impl Oracle for SilentBuried {
         invariant: "a member not heard for a tombstone window is recorded as left by the next round",
         why: "A member that lost power never sends a leave. Unless its silence is eventually recorded, its record \
          stays for good, and nodes push to it for good.",
-        source: "docs/cluster/gossip.md, Liveness (the exit of a member that no leave comes for); What counts as heard",
+        source: "src/core/spec/gossip.md, Liveness (the exit of a member that no leave comes for); What counts as heard",
         liveness: false,
     };
 

@@ -26,7 +26,7 @@ impl Oracle for StrangersMakeRoom {
                     a new one",
         why: "Anybody can open a connection and say nothing. If the first to come kept their places, a few idle \
          sockets would lock the members out.",
-        source: "docs/cluster/gossip.md, Connection policy; Oldest stranger makes room",
+        source: "src/core/spec/gossip.md, Connection policy; Oldest stranger makes room",
         liveness: false,
     };
     const WHEN: When = When::News;

@@ -30,7 +30,7 @@ impl Oracle for StrikesClose {
         invariant: "a connection is closed after three frames that fail authentication",
         why: "Garbage costs the receiver one MAC each time. A connection that keeps sending it is not a member with \
          a bad line, and an honest peer simply dials again.",
-        source: "docs/cluster/gossip.md, Receive path; Connection policy; Charged stranger",
+        source: "src/core/spec/gossip.md, Receive path; Connection policy; Charged stranger",
         liveness: false,
     };
     const WHEN: When = When::News;

@@ -26,7 +26,7 @@ impl Oracle for TablesBounded {
         invariant: "every table of a node and of its connections stays within its bound",
         why: "What a node stores for others (members, connections, waiting frames) must not depend on how many \
          others there claim to be or how slow they are: one peer with a bug would fill everybody's memory.",
-        source: "docs/cluster/gossip.md, Limits; Tables forget; Bounds before the merge; Oldest stranger makes room",
+        source: "src/core/spec/gossip.md, Limits; Tables forget; Bounds before the merge; Oldest stranger makes room",
         liveness: false,
     };
 

@@ -61,7 +61,7 @@ impl Oracle for TombstonesKept {
         invariant: "a tombstone is kept for ten suspicion timeouts from when it was first seen at its incarnation, and while its subject is heard; then the next round prunes it",
         why: "The tombstone tells late comers, and the member itself, that it was recorded as left. If it is dropped \
          too early, an old record revives a dead member, or a live one never learns that it was buried.",
-        source: "docs/cluster/gossip.md, Tombstones and reap memory",
+        source: "src/core/spec/gossip.md, Tombstones and reap memory",
         liveness: false,
     };
     const WHEN: When = When::News;

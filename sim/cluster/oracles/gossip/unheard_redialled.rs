@@ -29,7 +29,7 @@ impl Oracle for UnheardRedialled {
         invariant: "a connection to a peer that was not heard for a suspicion timeout is closed and dialled again",
         why: "A half-open connection accepts what is written and delivers nothing, without an error. Only the peer's \
          silence reveals it; a node that keeps the connection cuts itself off from a healthy peer.",
-        source: "docs/cluster/gossip.md, Connection policy; Redial the silent",
+        source: "src/core/spec/gossip.md, Connection policy; Redial the silent",
         liveness: false,
     };
     const WHEN: When = When::Connections;

@@ -35,7 +35,7 @@ impl Oracle for ViewNoDown {
         invariant: "a view contains no member that its node never heard, or has not heard for longer than the suspicion timeout",
         why: "Services send work to the members of a view. Silence is the only sign of a power loss, so a member \
          that is silent for too long, or was never heard, must not be in it.",
-        source: "docs/cluster/gossip.md, Liveness; View; What counts as heard; Hearsay hides nobody",
+        source: "src/core/spec/gossip.md, Liveness; View; What counts as heard; Hearsay hides nobody",
         liveness: false,
     };
 

@@ -21,7 +21,7 @@ impl Oracle for ViewsAgree {
         invariant: "after recovery, every running node sees exactly the running nodes",
         why: "A partition may split what the nodes believe, but when it ends they have to agree again within a known \
          time. If a cluster stays split after the network is whole, a person has to repair it.",
-        source: "docs/cluster/gossip.md, Bounds after a heal; View (agreement compares ids, not suspicion)",
+        source: "src/core/spec/gossip.md, Bounds after a heal; View (agreement compares ids, not suspicion)",
         liveness: true,
     };
 

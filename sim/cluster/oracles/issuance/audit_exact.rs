@@ -27,7 +27,7 @@ impl Oracle for AuditExact {
         invariant: "a node's audit reports exactly what its durable rows add up to",
         why: "After an incident, people rely on the audit. Rows overlap and replace each other, so a sum that does \
          not count windows reports money that does not exist, or misses some that does.",
-        source: "docs/cluster/issuance.md, Audit",
+        source: "src/core/spec/issuance.md, Audit",
         liveness: false,
     };
     const WHEN: When = When::Turn;

@@ -253,7 +253,7 @@ impl Oracle for BeginsComplete {
                     exchange",
         why: "Rows that a new issuer lacks are issued again, or lost without notice. Once it has sealed, nobody can \
          tell which.",
-        source: "docs/cluster/issuance.md, Missing rows",
+        source: "src/core/spec/issuance.md, Missing rows",
         liveness: false,
     };
     const WHEN: When = When::Turn;

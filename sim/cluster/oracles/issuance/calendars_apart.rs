@@ -26,7 +26,7 @@ impl Oracle for CalendarsApart {
         invariant: "no node accepts rows of a node with another width or genesis_ms",
         why: "If windows are counted differently, the same number means another time. One such row can raise the tip \
          by decades.",
-        source: "docs/cluster/issuance.md, Settings that differ",
+        source: "src/core/spec/issuance.md, Settings that differ",
         liveness: false,
     };
     const WHEN: When = When::Turn;

@@ -32,7 +32,7 @@ impl Oracle for DecidedByAnswers {
                     that it can seal",
         why: "Otherwise an issuer that can be reached but cannot seal would be kept for ever, and so would the wait \
          for a successor that cannot seal. Only the node's own answer counts.",
-        source: "docs/cluster/issuance.md, Election",
+        source: "src/core/spec/issuance.md, Election",
         liveness: false,
     };
     const WHEN: When = When::Turn;

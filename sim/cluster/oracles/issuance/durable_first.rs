@@ -29,7 +29,7 @@ impl Oracle for DurableFirst {
         invariant: "no row is shown, counted or sent before that node's disk has confirmed it",
         why: "What was shown cannot be taken back. If a power loss erases a row after others have seen it, they have \
          money that its issuer never issued.",
-        source: "docs/cluster/issuance.md, Seal",
+        source: "src/core/spec/issuance.md, Seal",
         liveness: false,
     };
     const WHEN: When = When::Turn;

@@ -33,7 +33,7 @@ impl Oracle for EpochsOnce {
         invariant: "with fencing, each epoch has one holder, and epochs never decrease",
         why: "Receivers distinguish an old issuer from a new one by the epoch. With two nodes at one epoch, or a \
          later one below an earlier, they could not.",
-        source: "docs/cluster/issuance.md, Fencing",
+        source: "src/core/spec/issuance.md, Fencing",
         liveness: false,
     };
     const WHEN: When = When::Turn;

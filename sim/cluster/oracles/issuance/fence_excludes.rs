@@ -75,7 +75,7 @@ impl Oracle for FenceExcludes {
                     only that node seals",
         why: "This is the purpose of the fence: some services cannot tolerate two issuers, not even for a moment. A \
          single overlap makes the promise worthless.",
-        source: "docs/cluster/issuance.md, Fencing",
+        source: "src/core/spec/issuance.md, Fencing",
         liveness: false,
     };
     const WHEN: When = When::Turn;

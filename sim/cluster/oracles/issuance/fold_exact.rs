@@ -30,7 +30,7 @@ impl Oracle for FoldExact {
                     forgets no row within a boot",
         why: "Lease and tip are not stored but derived from rows. Nodes with the same rows must get the same result, \
          or they follow different issuers for ever.",
-        source: "docs/cluster/issuance.md, Lease",
+        source: "src/core/spec/issuance.md, Lease",
         liveness: false,
     };
     const WHEN: When = When::Turn;

@@ -25,7 +25,7 @@ impl Oracle for HolderIsIssuer {
         invariant: "a node that its rows name as the holder of the lease is issuer",
         why: "The lease is in the rows, so a restart loses nothing. A holder that does not know that it holds the \
          lease seals nothing, and the others wait for a whole silence because of it.",
-        source: "docs/cluster/issuance.md, Role",
+        source: "src/core/spec/issuance.md, Role",
         liveness: false,
     };
     const WHEN: When = When::Turn;

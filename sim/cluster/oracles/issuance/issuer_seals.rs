@@ -22,7 +22,7 @@ impl Oracle for IssuerSeals {
         invariant: "after recovery, a running node holds the lease and seals",
         why: "Windows that nobody seals are given up for good. If a node could issue, one has to, within a known \
          time.",
-        source: "docs/cluster/issuance.md, Election",
+        source: "src/core/spec/issuance.md, Election",
         liveness: true,
     };
 

@@ -21,7 +21,7 @@ impl Oracle for LeasesAgree {
         invariant: "after recovery, all running nodes agree on the holder of the lease and its epoch",
         why: "While nodes follow different holders, there are two issuers, or none that all accept. This has to end \
          by itself when a cut ends.",
-        source: "docs/cluster/issuance.md, What partitions do",
+        source: "src/core/spec/issuance.md, What partitions do",
         liveness: true,
     };
 

@@ -1,6 +1,6 @@
 //! Oracles of the issuance: sealing, elections and fencing.
 //!
-//! Spec: docs/cluster/issuance.md.
+//! Spec: src/core/spec/issuance.md.
 
 pub(crate) mod audit_exact;
 pub(super) mod begins_complete;

@@ -33,7 +33,7 @@ impl Oracle for NoIdleTakeover {
         name: "no_idle_takeover",
         invariant: "on a healthy, fast network, no node takes over from a working issuer",
         why: "A takeover costs a silence in which nobody issues. Without a fault there is no reason for one.",
-        source: "docs/cluster/issuance.md, Election",
+        source: "src/core/spec/issuance.md, Election",
         liveness: false,
     };
     const WHEN: When = When::Turn;

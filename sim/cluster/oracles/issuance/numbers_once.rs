@@ -26,7 +26,7 @@ impl Oracle for NumbersOnce {
         invariant: "no two different rows ever have the same number in one stream",
         why: "Nodes ask each other for what follows a number. If two rows have one number, each node keeps the one \
          that it got, and nobody ever asks for the other.",
-        source: "docs/cluster/issuance.md, Rows",
+        source: "src/core/spec/issuance.md, Rows",
         liveness: false,
     };
     const WHEN: When = When::Turn;

@@ -30,7 +30,7 @@ impl Oracle for OneRowAWindow {
         invariant: "each node counts exactly one durable row per window: the first in merge order",
         why: "Two sides of a cut seal the same windows. They end up with one supply only if every node prefers the \
          same row, whichever arrived first.",
-        source: "docs/cluster/issuance.md, Merge of rows",
+        source: "src/core/spec/issuance.md, Merge of rows",
         liveness: false,
     };
     const WHEN: When = When::Turn;

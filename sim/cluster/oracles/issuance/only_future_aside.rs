@@ -39,7 +39,7 @@ impl Oracle for OnlyFutureAside {
         invariant: "a node sets aside only rows that are later than true time",
         why: "A row that is set aside does not raise the tip. If it is not from the future, its window is sealed a \
          second time.",
-        source: "docs/cluster/issuance.md, The present",
+        source: "src/core/spec/issuance.md, The present",
         liveness: false,
     };
     const WHEN: When = When::Turn;

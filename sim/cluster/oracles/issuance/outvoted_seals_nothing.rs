@@ -35,7 +35,7 @@ impl Oracle for OutvotedSealsNothing {
         invariant: "no node seals while most of the nodes that it knows have told it that their configuration differs",
         why: "A node that most others contradict is the one with the wrong settings. They would have to undo \
          whatever it seals.",
-        source: "docs/cluster/issuance.md, Settings that differ",
+        source: "src/core/spec/issuance.md, Settings that differ",
         liveness: false,
     };
     const WHEN: When = When::News;

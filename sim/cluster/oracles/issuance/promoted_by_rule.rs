@@ -39,7 +39,7 @@ impl Oracle for PromotedByRule {
         invariant: "a node promotes itself only if every condition of the election holds",
         why: "Each guard of the election covers a case in which a node mistakes its own trouble for the issuer's: it \
          has just started, it knows nobody, it is behind, or it could do no better.",
-        source: "docs/cluster/issuance.md, Election",
+        source: "src/core/spec/issuance.md, Election",
         liveness: false,
     };
     const WHEN: When = When::Turn;

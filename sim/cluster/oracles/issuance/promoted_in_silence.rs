@@ -28,7 +28,7 @@ impl Oracle for PromotedInSilence {
         name: "promoted_in_silence",
         invariant: "no node promotes itself while it sees the tip advance, unless the issuer said goodbye",
         why: "Rows that arrive prove that somebody issues. Taking over all the same turns one issuer into two.",
-        source: "docs/cluster/issuance.md, Election",
+        source: "src/core/spec/issuance.md, Election",
         liveness: false,
     };
     const WHEN: When = When::Turn;

@@ -21,7 +21,7 @@ impl Oracle for PromotionsLapse {
         name: "promotions_lapse",
         invariant: "no node keeps an unsealed promotion while it could not seal",
         why: "Others wait for a node that was promoted. If it cannot seal, they must not wait for long.",
-        source: "docs/cluster/issuance.md, Fencing",
+        source: "src/core/spec/issuance.md, Fencing",
         liveness: false,
     };
     const WHEN: When = When::Turn;

@@ -33,7 +33,7 @@ impl Oracle for SealedByIssuer {
         invariant: "only the issuer seals, and never between standing down and its next promotion",
         why: "One node issues at a time. A node that continues after it was replaced issues beside its successor, \
          and others have to undo each of its rows.",
-        source: "docs/cluster/issuance.md, Role; Seal",
+        source: "src/core/spec/issuance.md, Role; Seal",
         liveness: false,
     };
     const WHEN: When = When::Turn;

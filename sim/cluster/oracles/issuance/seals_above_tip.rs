@@ -32,7 +32,7 @@ impl Oracle for SealsAboveTip {
         invariant: "no node seals a row at or below the tip that it knows, or one that does not continue from that tip",
         why: "Everything below the tip is issued or given up. A row sealed there issues a window a second time, and \
          a row that does not continue from the tip hides what was missed in between.",
-        source: "docs/cluster/issuance.md, Seal",
+        source: "src/core/spec/issuance.md, Seal",
         liveness: false,
     };
     const WHEN: When = When::Turn;

@@ -127,7 +127,7 @@ impl Oracle for SealsBySaneClock {
         invariant: "no node seals a row far ahead of true time, except a node without peers that started with a wrong clock",
         why: "A row from the future raises the tip, and nobody can seal below it: one clock an hour ahead would stop \
          all issuance for an hour.",
-        source: "docs/cluster/issuance.md, The present",
+        source: "src/core/spec/issuance.md, The present",
         liveness: false,
     };
     const WHEN: When = When::Turn;

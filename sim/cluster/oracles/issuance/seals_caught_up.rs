@@ -93,7 +93,7 @@ impl Oracle for SealsCaughtUp {
                     at an epoch that it has handed over",
         why: "A node that comes back remembers the lease as it was. If it seals before it has asked, it seals at an \
          epoch that is over.",
-        source: "docs/cluster/issuance.md, Seal",
+        source: "src/core/spec/issuance.md, Seal",
         liveness: false,
     };
     const WHEN: When = When::Turn;

@@ -27,7 +27,7 @@ impl Oracle for SealsOneByOne {
         invariant: "no node seals a row while another of its rows waits to become durable",
         why: "Until the disk has answered, a node does not know where its own rows end. The next row would continue \
          from one that may never exist.",
-        source: "docs/cluster/issuance.md, Seal",
+        source: "src/core/spec/issuance.md, Seal",
         liveness: false,
     };
     const WHEN: When = When::Turn;

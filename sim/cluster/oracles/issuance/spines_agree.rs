@@ -23,7 +23,7 @@ impl Oracle for SpinesAgree {
                     interval",
         why: "The spine is the ledger. If two ledgers stay different after the network is whole, a person has to \
          decide which one is true.",
-        source: "docs/cluster/issuance.md, What partitions do",
+        source: "src/core/spec/issuance.md, What partitions do",
         liveness: true,
     };
 

@@ -31,7 +31,7 @@ impl Oracle for SupplyBounded {
         invariant: "no row covers more windows than have passed, and no supply exceeds the span times the rate",
         why: "What is issued follows from time. More windows issued than have passed is inflation, and no later row \
          can take it back.",
-        source: "docs/cluster/issuance.md, Seal; Audit",
+        source: "src/core/spec/issuance.md, Seal; Audit",
         liveness: false,
     };
     const WHEN: When = When::Turn;

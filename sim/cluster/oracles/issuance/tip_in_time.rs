@@ -29,7 +29,7 @@ impl Oracle for TipInTime {
         name: "tip_in_time",
         invariant: "no tip is far ahead of true time once most clocks are right and have been heard",
         why: "Nobody seals below the tip. Each window by which the tip is ahead of true time is one that nobody can issue.",
-        source: "docs/cluster/issuance.md, The present",
+        source: "src/core/spec/issuance.md, The present",
         liveness: false,
     };
     const WHEN: When = When::Turn;

@@ -27,7 +27,7 @@ impl Oracle for UnableAsksNothing {
         invariant: "no node asks electors for a promise while it could not seal",
         why: "A promise to a node that cannot seal keeps all others from sealing. With its renewals, a useless node \
          would hold the lease without end.",
-        source: "docs/cluster/issuance.md, Fencing",
+        source: "src/core/spec/issuance.md, Fencing",
         liveness: false,
     };
     const WHEN: When = When::Turn;

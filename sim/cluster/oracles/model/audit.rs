@@ -1,6 +1,6 @@
 //! Judges what a node reports about its issuance rows, against a plain list of those rows.
 //!
-//! Spec: docs/cluster/issuance.md, Rows.
+//! Spec: src/core/spec/issuance.md, Rows.
 
 use std::sync::Arc;
 

@@ -3,7 +3,7 @@
 //! From the store it takes the order of commits, and the steps of a settlement, which the oracles of money judge. It decides every
 //! payment itself, and computes every figure that a caller can read.
 //!
-//! Spec: docs/cluster/netting.md, Session; Statements; Settle.
+//! Spec: src/core/spec/netting.md, Session; Statements; Settle.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -3,7 +3,7 @@
 //! The deadline goes by the injected faults. The other rules go by the views of the cores, which the gossip oracles judge. No rule
 //! reads the reports in the store.
 //!
-//! Spec: docs/cluster/netting.md, Unreachable nodes.
+//! Spec: src/core/spec/netting.md, Unreachable nodes.
 
 use std::time::Duration;
 

@@ -2,7 +2,7 @@
 //!
 //! Operators act on these, so they are judged both ways: a warning needs its condition, and a condition needs its warning.
 //!
-//! Spec: docs/cluster/issuance.md, Standstill; Settings that differ.
+//! Spec: src/core/spec/issuance.md, Standstill; Settings that differ.
 
 use std::mem::{Discriminant, discriminant};
 use std::time::Duration;

@@ -1,6 +1,6 @@
 //! Judges the response to a call of the netting.
 //!
-//! Spec: docs/cluster/netting.md, Refusals; Batches; Results; Orphans.
+//! Spec: src/core/spec/netting.md, Refusals; Batches; Results; Orphans.
 
 use std::time::Duration;
 

@@ -2,7 +2,7 @@
 //!
 //! Other oracles judge the core's view and lease, so the handle only has to agree with the core. Health is judged by the faults.
 //!
-//! Spec: docs/cluster/netting.md, When a node is in service.
+//! Spec: src/core/spec/netting.md, When a node is in service.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -3,7 +3,7 @@
 //!
 //! It goes by the heartbeats that the store has committed, and ignores what they propose.
 //!
-//! Spec: docs/cluster/netting.md, Take-over.
+//! Spec: src/core/spec/netting.md, Take-over.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

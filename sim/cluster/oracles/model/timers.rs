@@ -2,7 +2,7 @@
 //!
 //! All instants are on the node's own monotonic clock.
 //!
-//! Spec: docs/cluster/gossip.md, Counters.
+//! Spec: src/core/spec/gossip.md, Counters.
 
 use std::time::Duration;
 

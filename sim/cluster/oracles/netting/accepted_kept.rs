@@ -24,7 +24,7 @@ impl Auditor for AcceptedKept {
         invariant: "every accepted movement is in its journal, is posted or rejected when its session is settled, and is in the ledger exactly once if posted",
         why: "Accepted means that the caller need not worry any more. If that movement is later missing, or twice in \
          the ledger, money is lost.",
-        source: "docs/cluster/netting.md, Invariants",
+        source: "src/core/spec/netting.md, Invariants",
         liveness: false,
     };
 

@@ -21,7 +21,7 @@ impl Auditor for Balanced {
         invariant: "the legs of every posting add up to 0 in each currency, and so do all accounts",
         why: "Money that appears from nowhere, or disappears, is found months later by an auditor, and nobody can \
          say which posting caused it.",
-        source: "docs/cluster/netting.md, Invariants",
+        source: "src/core/spec/netting.md, Invariants",
         liveness: false,
     };
 

@@ -24,7 +24,7 @@ impl Auditor for ChainHeeded {
         name: "chain_heeded",
         invariant: "nothing is posted from a journal whose hash chain was not verified",
         why: "Anyone who alters a journal moves money. So the chain has to be checked before anything is posted.",
-        source: "docs/cluster/netting.md, Session",
+        source: "src/core/spec/netting.md, Session",
         liveness: false,
     };
 

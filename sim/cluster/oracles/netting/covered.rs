@@ -15,7 +15,7 @@ impl Auditor for Covered {
         name: "covered",
         invariant: "no posting leaves a wallet below 0",
         why: "A wallet below zero has spent money that it never had, and somebody else already has that money.",
-        source: "docs/cluster/netting.md, Invariants",
+        source: "src/core/spec/netting.md, Invariants",
         liveness: false,
     };
 

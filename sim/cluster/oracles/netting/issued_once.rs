@@ -31,7 +31,7 @@ impl Auditor for IssuedOnce {
         invariant: "the ledger is never credited with more currency than was issued",
         why: "Every node reports what was issued, and issuers change. If each credited it, there would be more money than \
          was issued.",
-        source: "docs/cluster/netting.md, What is issued",
+        source: "src/core/spec/netting.md, What is issued",
         liveness: false,
     };
 

@@ -94,7 +94,7 @@ impl Auditor for KeysKept {
                     conflict if its legs differ",
         why: "A caller that got no answer asks again with the same key. If that counts as another movement, every \
          lost answer pays twice; if the key accepts other legs, a caller's bug moves money unnoticed.",
-        source: "docs/cluster/netting.md, Session",
+        source: "src/core/spec/netting.md, Session",
         liveness: false,
     };
 

@@ -24,7 +24,7 @@ impl Auditor for ListsHold {
         invariant: "a node confirms a new node list exactly when all its earlier store requests have \
                     completed or timed out",
         why: "Operators wait for the confirmation before they rely on the old writer having stopped.",
-        source: "docs/cluster/netting.md, List changes",
+        source: "src/core/spec/netting.md, List changes",
         liveness: false,
     };
 

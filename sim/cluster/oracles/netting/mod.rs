@@ -4,7 +4,7 @@
 //! of the store, and keeps its own account of what must follow. [`MoneyTracker`] has what several of them need: the
 //! sessions according to the transactions, and the list by which each node writes.
 //!
-//! Spec: docs/cluster/netting.md, Invariants.
+//! Spec: src/core/spec/netting.md, Invariants.
 
 mod accepted_kept;
 mod auditor;

@@ -32,7 +32,7 @@ impl Auditor for NoneStarves {
         name: "none_starves",
         invariant: "successive sweeps reach every unsettled session in turn",
         why: "If no sweep ever lists a session, its money stays reserved for good.",
-        source: "docs/cluster/netting.md, Orphans",
+        source: "src/core/spec/netting.md, Orphans",
         liveness: false,
     };
 

@@ -17,7 +17,7 @@ impl Auditor for OneSessionOpen {
         invariant: "a scope has at most one open session",
         why: "Two open sessions of a scope are two writers: they promise the same money, and the order of their \
          movements means nothing.",
-        source: "docs/cluster/netting.md, Session",
+        source: "src/core/spec/netting.md, Session",
         liveness: false,
     };
 

@@ -19,7 +19,7 @@ impl Auditor for OwnerWrites {
         invariant: "a node opens sessions and submits movements only for the scopes that it owns by its list",
         why: "Two nodes that write one scope defeat the purpose of placement: sessions close each other, and callers \
          are sent in circles.",
-        source: "docs/cluster/netting.md, Placement",
+        source: "src/core/spec/netting.md, Placement",
         liveness: false,
     };
 

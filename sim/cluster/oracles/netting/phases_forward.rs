@@ -16,7 +16,7 @@ impl Auditor for PhasesForward {
         invariant: "a session goes from open to netting, replaying and settled, and never back",
         why: "A settle that is resumed continues from the session's phase. If the phase goes back, movements are \
          posted both as a whole and one by one.",
-        source: "docs/cluster/netting.md, Session",
+        source: "src/core/spec/netting.md, Session",
         liveness: false,
     };
 

@@ -24,7 +24,7 @@ impl Auditor for PostedOnce {
                     settled",
         why: "A settle is repeated after every crash and by every sweep. If that posted again, a crash would pay \
          twice.",
-        source: "docs/cluster/netting.md, Settle",
+        source: "src/core/spec/netting.md, Settle",
         liveness: false,
     };
 

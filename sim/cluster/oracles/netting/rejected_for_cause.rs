@@ -27,7 +27,7 @@ impl Auditor for RejectedForCause {
         invariant: "no accepted movement is refused later unless money left a wallet outside of netting",
         why: "A reservation is a promise that the money is there. If the movement can still be refused, nothing that \
          was accepted is certain.",
-        source: "docs/cluster/netting.md, Invariants",
+        source: "src/core/spec/netting.md, Invariants",
         liveness: false,
     };
 

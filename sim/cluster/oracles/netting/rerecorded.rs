@@ -31,7 +31,7 @@ impl Auditor for Rerecorded {
         invariant: "a caller is told that the session is closed only if its movement met several closed ones in a row",
         why: "A sweep may close the session of a live writer. That is a matter between these two: otherwise the \
          caller would have to ask again, without knowing how often.",
-        source: "docs/cluster/netting.md, Session",
+        source: "src/core/spec/netting.md, Session",
         liveness: false,
     };
 

@@ -81,7 +81,7 @@ impl Auditor for ReservedExactly {
         invariant: "a wallet's reservation equals what unsettled sessions still need from its balance",
         why: "If too little is reserved, the same money can be promised twice; if too much is, it is locked, for \
          ever unless something releases it.",
-        source: "docs/cluster/netting.md, Invariants",
+        source: "src/core/spec/netting.md, Invariants",
         liveness: false,
     };
 

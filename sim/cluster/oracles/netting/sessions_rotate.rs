@@ -28,7 +28,7 @@ impl Auditor for SessionsRotate {
         name: "sessions_rotate",
         invariant: "a node hands movements to a session for no longer than epoch_max_age_ms after it was opened",
         why: "The sweep's bound relies on this: a session that a live node fills for longer is taken for an orphan.",
-        source: "docs/cluster/netting.md, Orphans",
+        source: "src/core/spec/netting.md, Orphans",
         liveness: false,
     };
 

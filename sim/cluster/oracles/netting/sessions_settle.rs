@@ -22,7 +22,7 @@ impl Auditor for SessionsSettle {
         invariant: "every session is eventually settled, by its writer or by a sweep, unless its journal was altered; and \
                     issued currency is eventually credited",
         why: "Movements reach the ledger only when their session is settled, and only then are reservations released.",
-        source: "docs/cluster/netting.md, Orphans",
+        source: "src/core/spec/netting.md, Orphans",
         liveness: true,
     };
 

@@ -16,7 +16,7 @@ impl Auditor for SweptOld {
         name: "swept_old",
         invariant: "a sweep closes only sessions that are older than settle_older_than_ms by the store's clock",
         why: "If a sweep closes what its writer still fills, the two compete for every session.",
-        source: "docs/cluster/netting.md, Orphans",
+        source: "src/core/spec/netting.md, Orphans",
         liveness: false,
     };
 

@@ -32,7 +32,7 @@ impl Auditor for ToldAsStored {
         invariant: "a movement is reported as accepted, rejected or in conflict only after the store has durably decided so",
         why: "Callers act on the answer. If a movement is reported as accepted without the store, the caller ships \
          goods that nobody pays; if reported as rejected, it pays again.",
-        source: "docs/cluster/netting.md, Session",
+        source: "src/core/spec/netting.md, Session",
         liveness: false,
     };
 

@@ -34,7 +34,7 @@ impl Oracle for NoAlarm {
         invariant: "no node panics and none reports an alarm, whatever its peers send it",
         why: "An alarm is a state that the code itself considers impossible. From then on the node no longer follows \
          the protocol, and a peer that could provoke an alarm could take the cluster down.",
-        source: "docs/cluster/gossip.md, Receive path (three kinds of trouble, and a node never panics)",
+        source: "src/core/spec/gossip.md, Receive path (three kinds of trouble, and a node never panics)",
         liveness: false,
     };
     const WHEN: When = When::News;

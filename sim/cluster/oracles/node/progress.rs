@@ -40,7 +40,7 @@ impl Oracle for Progress {
         invariant: "simulated time advances: no node livelocks, or handles far more inputs than expected",
         why: "A node that answers every answer, or that wakes itself again at once, has no time left for its cluster \
          and fills the network for all others. Here it would never let the drill end.",
-        source: "docs/cluster/gossip.md, Receive path (no exchange feeds itself)",
+        source: "src/core/spec/gossip.md, Receive path (no exchange feeds itself)",
         liveness: false,
     };
 

@@ -23,7 +23,7 @@ pub fn promises_page() -> String {
     page + "\n" + include_str!("page-tail.md")
 }
 
-/// The link to a source such as `docs/cluster/netting.md, Take-over`, from a page in the same folder.
+/// The link to a source such as `src/core/spec/netting.md, Take-over`, from a page in the same folder.
 fn link(source: &str) -> String {
     let (path, heading) = source.split_once(", ").expect("a source names a page and a heading");
     let page = path.rsplit('/').next().unwrap_or(path);

@@ -1,6 +1,6 @@
 //! What the world knows about the netting: who takes part, and how long money may take to settle.
 //!
-//! Spec: docs/cluster/netting.md.
+//! Spec: src/core/spec/netting.md.
 
 use std::time::Duration;
 

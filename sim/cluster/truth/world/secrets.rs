@@ -1,6 +1,6 @@
 //! The secrets that each host was given, and when.
 //!
-//! Spec: docs/cluster/gossip.md, Wire and envelope.
+//! Spec: src/core/spec/gossip.md, Wire and envelope.
 
 use std::ops::Range;
 

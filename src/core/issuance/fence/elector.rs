@@ -1,6 +1,6 @@
 //! The elector: it supports one node at a time, and makes an epoch durable before it answers.
 //!
-//! Spec: docs/cluster/issuance.md, Fencing.
+//! Spec: src/core/spec/issuance.md, Fencing.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 use alloc::vec::Vec;

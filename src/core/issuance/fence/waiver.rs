@@ -9,7 +9,7 @@
 //!
 //! Invariant: after its waiver, a claimant counts no promise that answers a request from before the notice.
 //!
-//! Spec: docs/cluster/issuance.md, Waivers.
+//! Spec: src/core/spec/issuance.md, Waivers.
 
 use alloc::vec::Vec;
 

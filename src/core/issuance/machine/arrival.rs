@@ -4,7 +4,7 @@
 //! The boot grace is the answer to all three if nothing else is known. In a deploy everybody is up and answers, and the node needs only
 //! seconds.
 //!
-//! Spec: docs/cluster/issuance.md, Seal; Handover; Waivers.
+//! Spec: src/core/spec/issuance.md, Seal; Handover; Waivers.
 
 use super::Issuance;
 use crate::id::NodeId;

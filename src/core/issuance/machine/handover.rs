@@ -7,7 +7,7 @@
 //!
 //! Invariant: a node that has retired never seals again in this boot, so it relies on no promise that it has released.
 //!
-//! Spec: docs/cluster/issuance.md, Handover.
+//! Spec: src/core/spec/issuance.md, Handover.
 
 use alloc::collections::BTreeMap;
 use alloc::sync::Arc;

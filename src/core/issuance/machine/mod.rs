@@ -10,7 +10,7 @@
 //!
 //! Absent: membership (the owner of this machine reports who came and went), addresses, bytes.
 //!
-//! Spec: docs/cluster/issuance.md, The present; Role; Seal; Election; Replication; Disk.
+//! Spec: src/core/spec/issuance.md, The present; Role; Seal; Election; Replication; Disk.
 
 mod arrival;
 mod clocks;

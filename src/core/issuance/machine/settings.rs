@@ -5,7 +5,7 @@
 //! begun continues despite other terms, so that a new rate can be rolled out while it runs, but not beside another
 //! issuer.
 //!
-//! Spec: docs/cluster/issuance.md, Settings that differ.
+//! Spec: src/core/spec/issuance.md, Settings that differ.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

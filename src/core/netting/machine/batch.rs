@@ -3,7 +3,7 @@
 //! A movement may spend what an earlier one brings, and a refusal is permanent. So a batch is decided strictly in order. The store
 //! ensures this within one request; this module does so across the requests and sessions that a batch is split into.
 //!
-//! Spec: docs/cluster/netting.md, Batches.
+//! Spec: src/core/spec/netting.md, Batches.
 
 use alloc::collections::BTreeMap;
 use alloc::vec::Vec;

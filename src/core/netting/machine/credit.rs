@@ -3,7 +3,7 @@
 //! Every node that keeps the rows of the issuance reports their sum, and the store posts what is new of it. So it makes no
 //! difference who reports, how often, or who issued.
 //!
-//! Spec: docs/cluster/netting.md, What is issued.
+//! Spec: src/core/spec/netting.md, What is issued.
 
 use super::{Asked, Netting, NettingEvent, NettingOutput};
 use crate::config::CreditConfig;

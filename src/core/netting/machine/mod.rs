@@ -16,7 +16,7 @@
 //!
 //! Absent: the store, and who the callers are.
 //!
-//! Spec: docs/cluster/netting.md, Session; Settle; Orphans; List changes; What is issued.
+//! Spec: src/core/spec/netting.md, Session; Settle; Orphans; List changes; What is issued.
 
 mod batch;
 mod credit;

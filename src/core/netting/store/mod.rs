@@ -11,7 +11,7 @@
 //!
 //! Absent: SQL, connections, and time-outs.
 //!
-//! Spec: docs/cluster/netting.md, Store.
+//! Spec: src/core/spec/netting.md, Store.
 
 pub mod contract;
 pub mod memory;

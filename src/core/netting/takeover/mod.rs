@@ -9,7 +9,7 @@
 //! Absent: sending probes. The driver does that, and only reports their answers. Also whether this node wants scopes, which
 //! [`service::judge`] decides.
 //!
-//! Spec: docs/cluster/netting.md, Take-over.
+//! Spec: src/core/spec/netting.md, Take-over.
 
 mod peer;
 mod reach;

@@ -5,7 +5,7 @@
 //!
 //! A node without a report, as of release 0.1.4, neither counts against a peer nor is removed: it would add itself again.
 //!
-//! Spec: docs/cluster/netting.md, Unreachable nodes.
+//! Spec: src/core/spec/netting.md, Unreachable nodes.
 
 use alloc::collections::{BTreeMap, BTreeSet};
 

@@ -8,7 +8,7 @@
 //!
 //! The row of the clock is locked before anything else, and only to move it: every few seconds, and after a step.
 //!
-//! Spec: docs/cluster/netting.md, Time.
+//! Spec: src/core/spec/netting.md, Time.
 
 use std::sync::{Mutex, PoisonError};
 

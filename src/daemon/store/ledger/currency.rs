@@ -3,7 +3,7 @@
 //! A currency is exhausted when the supply no longer fits into an amount. Another one with fewer places then takes over, and is
 //! credited only with the rest of the supply.
 //!
-//! Spec: docs/cluster/netting.md, What is issued.
+//! Spec: src/core/spec/netting.md, What is issued.
 
 use firedrill_core::config::CreditConfig;
 use firedrill_core::issuance::decimal::Decimal;

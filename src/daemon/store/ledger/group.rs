@@ -9,7 +9,7 @@
 //! - No member returns before the commit, not even with a refusal: that may rest on what an earlier member wrote.
 //! - If the commit fails, the outcome is unknown for all members.
 //!
-//! Spec: docs/cluster/netting.md, Shared commits.
+//! Spec: src/core/spec/netting.md, Shared commits.
 
 use std::sync::PoisonError;
 

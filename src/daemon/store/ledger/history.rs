@@ -4,7 +4,7 @@
 //! promoted, or has fallen behind, forks: it leaves out every number that the lost sessions can have had, and a follower who has one of these is
 //! told. A disk that was restored as a whole looks like the original; then only a [`Mark`] tells.
 //!
-//! Spec: docs/cluster/netting.md, Results.
+//! Spec: src/core/spec/netting.md, Results.
 
 use std::path::Path;
 use std::sync::{Mutex, MutexGuard, PoisonError};

@@ -3,7 +3,7 @@
 //! A request that waits for a lock in the database holds a connection, and the locks of its other accounts. A few such requests
 //! would stop all payments. So they give both up after a short timeout, and wait here, while one query polls for all of them.
 //!
-//! Spec: docs/cluster/netting.md, Locked accounts.
+//! Spec: src/core/spec/netting.md, Locked accounts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -6,7 +6,7 @@
 //!
 //! Invariant: no balance is restored before all postings have been compared with the statements.
 //!
-//! Spec: docs/cluster/netting.md, Reconcile.
+//! Spec: src/core/spec/netting.md, Reconcile.
 
 use std::collections::BTreeSet;
 

@@ -6,7 +6,7 @@
 //! Invariant: nothing is derived from a row without a valid checksum, unless the operator has accepted it. A row of an older node
 //! cannot be told from a forged one.
 //!
-//! Spec: docs/cluster/netting.md, Upgrades.
+//! Spec: src/core/spec/netting.md, Upgrades.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;

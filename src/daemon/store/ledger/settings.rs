@@ -4,7 +4,7 @@
 //! Absent: the calendar of a node's own rows, which is kept with them; and what every row says itself, such as its rate or the
 //! width of a session's chunks.
 //!
-//! Spec: docs/cluster/netting.md, What is issued.
+//! Spec: src/core/spec/netting.md, What is issued.
 
 use firedrill_core::config::CreditConfig;
 use firedrill_core::netting::names::Account;
@@ -92,7 +92,7 @@ impl Job for Keep {
                 ". Nothing is credited yet: if the ledger's value is the wrong one, stop every node and run `DELETE FROM ledger_settings`"
             } else {
                 ". Only a currency that is at least half exhausted can be replaced, by a new one with fewer places. If the ledger's \
-                 value is the wrong one, see docs/cluster/netting.md, What is issued"
+                 value is the wrong one, see src/core/spec/netting.md, What is issued"
             };
             return Err(Failure::Refused(format!(
                 "its ledger is kept with {}{or}",

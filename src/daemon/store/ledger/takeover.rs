@@ -5,7 +5,7 @@
 //!
 //! Absent: checksums. The list decides who writes a scope, and no list can make a balance wrong.
 //!
-//! Spec: docs/cluster/netting.md, Take-over.
+//! Spec: src/core/spec/netting.md, Take-over.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -3,7 +3,7 @@
 //! A balance that is restored from such a statement would drop them. Either their lines were removed, or they never had any: a
 //! node that knows only the first version of the tables posts without lines, and without a time.
 //!
-//! Spec: docs/cluster/netting.md, Upgrades.
+//! Spec: src/core/spec/netting.md, Upgrades.
 
 use std::collections::BTreeSet;
 

@@ -5,7 +5,7 @@
 //! Invariant: an idle connection is in no transaction. One whose [`Transaction`] is dropped is closed, which rolls it back.
 //! Open connections and abandoned [`Commits`] together never exceed the size of the pool.
 //!
-//! Spec: docs/cluster/netting.md, Connections.
+//! Spec: src/core/spec/netting.md, Connections.
 
 use std::io::ErrorKind;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -3,7 +3,7 @@
 //! If the server loses power, or ends a session during a partition, a client that waits for an answer learns nothing: sqlx cannot
 //! turn on TCP keepalive. Requests have timeouts. A migration or a repair may rightly take hours, so it gets a [`Watch`] instead.
 //!
-//! Spec: docs/cluster/netting.md, Connections.
+//! Spec: src/core/spec/netting.md, Connections.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;

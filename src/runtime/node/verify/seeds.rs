@@ -2,7 +2,7 @@
 //!
 //! Absent: PostgreSQL. There, [activation](super::activation) keeps a node off a copy, whether or not it hears anybody.
 //!
-//! Spec: docs/cluster/netting.md, Verification.
+//! Spec: src/core/spec/netting.md, Verification.
 
 use std::net::SocketAddr;
 

@@ -1,6 +1,6 @@
 //! The settings that give a ledger's amounts their meaning. A node whose values differ from the ledger's does not start.
 //!
-//! Spec: docs/cluster/netting.md, What is issued.
+//! Spec: src/core/spec/netting.md, What is issued.
 
 use firedrill_core::config::{Config, CreditConfig};
 use firedrill_core::issuance::decimal::{Decimal, PLACES};

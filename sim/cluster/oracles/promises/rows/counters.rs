@@ -1,4 +1,4 @@
-//! The promises of `docs/cluster/gossip.md` about counters.
+//! The promises of `src/core/spec/gossip.md` about counters.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "increment_spreads",
         claim: "An increment reaches every node of a small cluster with the next nudge.",
-        source: "docs/cluster/gossip.md, Counters",
+        source: "src/core/spec/gossip.md, Counters",
         needs: Needs { subsystem: Subsystem::Counters, ..Needs::gossip(2..=5) },
         situation: count,
         check: Check::Within(Timed {
@@ -29,7 +29,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "counter_names_limited",
         claim: "A node takes 64 counter names, from its callers and its peers together, and refuses any more.",
-        source: "docs/cluster/gossip.md, Bounds before the merge",
+        source: "src/core/spec/gossip.md, Bounds before the merge",
         needs: Needs { subsystem: Subsystem::Counters, ..Needs::gossip(1..=3) },
         situation: name_too_many_counters,
         check: Check::Always(Timed { formula: "", span: |_| Duration::ZERO, due: counter_names_limited }),

@@ -1,4 +1,4 @@
-//! The promises of `docs/cluster/issuance.md` about a change of issuer.
+//! The promises of `src/core/spec/issuance.md` about a change of issuer.
 
 use std::time::Duration;
 
@@ -46,7 +46,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "cut_off_issuer_replaced",
         claim: "The side of a partition without the issuer elects one. With fencing, it needs a majority.",
-        source: "docs/cluster/issuance.md, What partitions do",
+        source: "src/core/spec/issuance.md, What partitions do",
         needs: Needs::issuance(2..=5, Issuing::Any),
         situation: |situation| strike(situation, on("isolate", one(situation.issuer()))),
         check: Check::Within(Timed { formula: FAILOVER, span: election, due: cut_off_issuer_replaced }),
@@ -54,7 +54,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "unfit_issuer_replaced",
         claim: "Another node seals if the issuer's disk fails, or an operator pauses it.",
-        source: "docs/cluster/issuance.md, Fitness",
+        source: "src/core/spec/issuance.md, Fitness",
         needs: Needs::issuance(2..=4, Issuing::Any),
         situation: disable_issuer,
         check: Check::Within(Timed { formula: FAILOVER, span: election, due: unfit_issuer_replaced }),
@@ -62,7 +62,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "wrong_clock_replaced",
         claim: "Another node seals if the issuer's clock steps far away from those of two other nodes.",
-        source: "docs/cluster/issuance.md, Clocks that may seal",
+        source: "src/core/spec/issuance.md, Clocks that may seal",
         needs: Needs::issuance(3..=5, Issuing::Any),
         situation: step_issuer_clock,
         check: Check::Within(Timed { formula: FAILOVER, span: election, due: wrong_clock_replaced }),
@@ -70,7 +70,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "issuer_hands_over",
         claim: "After the issuer is told to stop, its successor seals the next window, however long the stop takes.",
-        source: "docs/cluster/issuance.md, Handover",
+        source: "src/core/spec/issuance.md, Handover",
         needs: Needs::issuance(2..=5, Issuing::Any),
         situation: deploy,
         check: Check::Within(Timed {
@@ -82,7 +82,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "ready_in_a_deploy",
         claim: "A restarted node is ready soon after it sees all others, without waiting for its boot grace or for `fence_z`.",
-        source: "docs/cluster/issuance.md, A node that has just started",
+        source: "src/core/spec/issuance.md, A node that has just started",
         needs: Needs::issuance(2..=5, Issuing::Any),
         situation: restart_replica,
         check: Check::Within(Timed {
@@ -94,7 +94,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "stored_goodbye_counts",
         claim: "The last node takes over even if it restarts between the issuer's goodbye and its own first row.",
-        source: "docs/cluster/issuance.md, Stored goodbyes",
+        source: "src/core/spec/issuance.md, Stored goodbyes",
         needs: Needs::issuance(2..=2, Issuing::Unfenced),
         situation: restart_during_handover,
         check: Check::Within(Timed {
@@ -111,7 +111,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "one_issuer_after_heal",
         claim: "Without fencing, there is one holder again after a partition heals.",
-        source: "docs/cluster/issuance.md, What partitions do",
+        source: "src/core/spec/issuance.md, What partitions do",
         needs: Needs::issuance(2..=5, Issuing::Unfenced),
         situation: split_and_heal,
         check: Check::Within(Timed {

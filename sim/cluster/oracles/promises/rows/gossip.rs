@@ -1,4 +1,4 @@
-//! The promises of `docs/cluster/gossip.md`.
+//! The promises of `src/core/spec/gossip.md`.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -15,7 +15,7 @@ use crate::planning::planned::one;
 use crate::scenario::catalog::{action, between, on};
 use crate::scenario::model::{Action, Host, HostIx, Target, Value};
 
-const BOUNDS: &str = "docs/cluster/gossip.md, Bounds after a heal";
+const BOUNDS: &str = "src/core/spec/gossip.md, Bounds after a heal";
 const CONNECTIONS: Needs = Needs::gossip(2..=3).on(Simulates::Connections);
 
 pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
@@ -34,7 +34,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "ready_after_start",
         claim: "A node has caught up 3 rounds after it sees a peer, or after S if it stays alone.",
-        source: "docs/cluster/gossip.md, Counters",
+        source: "src/core/spec/gossip.md, Counters",
         needs: Needs::gossip(2..=4),
         situation: restart_alone_or_not,
         check: Check::Within(Timed {
@@ -58,7 +58,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "dead_member_leaves_large",
         claim: "A killed member of a large cluster leaves every view.",
-        source: "docs/cluster/gossip.md, Large clusters",
+        source: "src/core/spec/gossip.md, Large clusters",
         needs: Needs::gossip(9..=14),
         situation: |situation| _ = situation.strike("kill"),
         check: Check::Within(Timed {
@@ -72,7 +72,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "goodbye_removes",
         claim: "A member of a small cluster that says goodbye leaves every view at once.",
-        source: "docs/cluster/gossip.md, Departure",
+        source: "src/core/spec/gossip.md, Departure",
         needs: Needs::gossip(2..=5),
         situation: |situation| _ = situation.strike("stop"),
         check: Check::Within(Timed { formula: "L", span: |settings| settings.delay, due: goodbye_removes }),
@@ -80,7 +80,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "departure_ends",
         claim: "A node is gone soon after its goodbye, even if its peers cannot be reached.",
-        source: "docs/cluster/gossip.md, Departure",
+        source: "src/core/spec/gossip.md, Departure",
         needs: CONNECTIONS,
         situation: stop_while_cut_off,
         check: Check::Within(Timed { formula: "250 ms", span: |_| millis(250), due: departure_ends }),
@@ -160,7 +160,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "half_open_recovers",
         claim: "A connection that silently delivers nothing is replaced, and the views stay or become complete.",
-        source: "docs/cluster/gossip.md, Half open one way",
+        source: "src/core/spec/gossip.md, Half open one way",
         needs: CONNECTIONS,
         situation: half_open,
         check: Check::Always(Timed {
@@ -184,7 +184,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "silent_member_buried",
         claim: "A member is recorded as left after 10 S of silence.",
-        source: "docs/cluster/gossip.md, Liveness",
+        source: "src/core/spec/gossip.md, Liveness",
         needs: Needs::gossip(2..=3),
         situation: |situation| kill_for(situation, 11),
         check: Check::Invariant {
@@ -195,7 +195,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "tombstone_pruned",
         claim: "A tombstone is kept for 10 S, and then pruned.",
-        source: "docs/cluster/gossip.md, Tombstones and reap memory",
+        source: "src/core/spec/gossip.md, Tombstones and reap memory",
         needs: Needs::gossip(2..=3),
         situation: |situation| kill_for(situation, 22),
         check: Check::Invariant {
@@ -206,7 +206,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "duplicate_id_reported",
         claim: "Two hosts with the same id are reported.",
-        source: "docs/cluster/gossip.md, Duplicate id",
+        source: "src/core/spec/gossip.md, Duplicate id",
         needs: Needs::gossip(2..=4),
         situation: twins,
         check: Check::Invariant {
@@ -217,7 +217,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "forged_frame_refused",
         claim: "A frame with a wrong MAC is refused, and the third closes its connection.",
-        source: "docs/cluster/gossip.md, Receive path",
+        source: "src/core/spec/gossip.md, Receive path",
         needs: CONNECTIONS,
         situation: forge,
         check: Check::Invariant {
@@ -228,7 +228,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "replay_refused",
         claim: "A frame that is sent again is refused.",
-        source: "docs/cluster/gossip.md, Receive path",
+        source: "src/core/spec/gossip.md, Receive path",
         needs: Needs::gossip(2..=3),
         situation: replay,
         check: Check::Invariant {
@@ -241,7 +241,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "idle_stranger_closed",
         claim: "A connection that delivers no frame within max(4 S, 10 s) is closed.",
-        source: "docs/cluster/gossip.md, Idle limit",
+        source: "src/core/spec/gossip.md, Idle limit",
         needs: Needs::gossip(1..=3).on(Simulates::Connections),
         situation: |situation| flood(situation, 3),
         check: Check::Invariant {
@@ -254,7 +254,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "stranger_makes_room",
         claim: "At 128 inbound connections, a new one replaces the oldest stranger.",
-        source: "docs/cluster/gossip.md, Oldest stranger makes room",
+        source: "src/core/spec/gossip.md, Oldest stranger makes room",
         needs: Needs::gossip(1..=3).on(Simulates::Connections),
         situation: |situation| flood(situation, 140),
         check: Check::Invariant {

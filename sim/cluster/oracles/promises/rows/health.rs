@@ -17,7 +17,7 @@ use crate::planning::planned::{call, one};
 use crate::scenario::catalog::{action, on};
 use crate::scenario::model::{HostIx, StoreSpec, StoreState, Target, Value};
 
-const READINESS: &str = "docs/cluster/netting.md, When a node is in service";
+const READINESS: &str = "src/core/spec/netting.md, When a node is in service";
 const CREDITS: &str = "docs/cluster/recovery.md, Credits that stop";
 pub(super) const ALONE_OR_NOT: Needs = Needs::netting(1..=3, Paying::Any).on(Simulates::WholeNode);
 const CREDITING: Needs = Needs::netting(1..=1, Paying::Credits).on(Simulates::WholeNode);
@@ -26,7 +26,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "serves_after_start",
         claim: "A node can commit once it has verified its store. It waits for absent peers only for a while, and a single node does not wait.",
-        source: "docs/cluster/netting.md, Verification",
+        source: "src/core/spec/netting.md, Verification",
         needs: ALONE_OR_NOT,
         situation: restart_some,
         check: Check::Within(Timed { formula: "V", span: Settings::verification, due: serves_after_start }),

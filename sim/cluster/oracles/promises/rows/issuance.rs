@@ -1,4 +1,4 @@
-//! The promises of `docs/cluster/issuance.md` about sealing, fencing and clocks.
+//! The promises of `src/core/spec/issuance.md` about sealing, fencing and clocks.
 
 use std::time::Duration;
 
@@ -16,9 +16,9 @@ use crate::planning::planned::{call, one};
 use crate::scenario::catalog::{action, between, on};
 use crate::scenario::model::{HostIx, Target, Value};
 
-pub(super) const BOUNDS: &str = "docs/cluster/issuance.md, Bounds of issuance";
-const SEAL: &str = "docs/cluster/issuance.md, Seal";
-const NEW_FENCED: &str = "docs/cluster/issuance.md, A new fenced cluster";
+pub(super) const BOUNDS: &str = "src/core/spec/issuance.md, Bounds of issuance";
+const SEAL: &str = "src/core/spec/issuance.md, Seal";
+const NEW_FENCED: &str = "src/core/spec/issuance.md, A new fenced cluster";
 
 pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
@@ -72,7 +72,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "rows_replicate",
         claim: "A row reaches every connected node within one pull.",
-        source: "docs/cluster/issuance.md, What partitions do",
+        source: "src/core/spec/issuance.md, What partitions do",
         needs: Needs::issuance(2..=5, Issuing::Any),
         situation: run_undisturbed,
         check: Check::Within(Timed {
@@ -84,7 +84,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "lone_issuer_resumes",
         claim: "A single node seals again once its disk is repaired, or an operator resumes it or confirms its clock.",
-        source: "docs/cluster/issuance.md, Disk",
+        source: "src/core/spec/issuance.md, Disk",
         needs: Needs::issuance(1..=1, Issuing::Unfenced),
         situation: interrupt_lone_issuer,
         check: Check::Within(Timed {
@@ -110,7 +110,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "standstill_reported",
         claim: "A node reports a standstill once its tip has not risen for longer than a failover takes.",
-        source: "docs/cluster/issuance.md, Standstill",
+        source: "src/core/spec/issuance.md, Standstill",
         needs: Needs::issuance(1..=3, Issuing::Any),
         situation: stand_still,
         check: Check::Within(Timed {
@@ -122,7 +122,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "fence_excludes_minority",
         claim: "With fencing, an issuer that loses its majority stops before another node can seal.",
-        source: "docs/cluster/issuance.md, Fencing",
+        source: "src/core/spec/issuance.md, Fencing",
         needs: Needs::issuance(3..=5, Issuing::Fenced),
         situation: split_and_heal,
         check: Check::Invariant {
@@ -144,7 +144,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "clock_ahead_seals_nothing",
         claim: "A node whose clock is more than `silence_z` ahead of the present does not seal.",
-        source: "docs/cluster/issuance.md, Clocks that may seal",
+        source: "src/core/spec/issuance.md, Clocks that may seal",
         needs: Needs::issuance(1..=3, Issuing::Any),
         situation: step_clock_ahead,
         check: Check::Invariant {
@@ -157,7 +157,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "outvoted_node_waits",
         claim: "A node whose shared settings differ from those of most others reports that, and does not begin to seal.",
-        source: "docs/cluster/issuance.md, Settings that differ",
+        source: "src/core/spec/issuance.md, Settings that differ",
         needs: Needs::issuance(3..=4, Issuing::Any),
         situation: differ_in_rate,
         check: Check::Invariant {
@@ -170,7 +170,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "goodbyes_end_the_vote",
         claim: "The settings of a node count no more after its goodbye, so an outvoted node seals once the others have left.",
-        source: "docs/cluster/issuance.md, Settings that differ",
+        source: "src/core/spec/issuance.md, Settings that differ",
         needs: Needs::issuance(3..=4, Issuing::Unfenced),
         situation: leave_the_outvoted_alone,
         check: Check::Within(Timed {
@@ -182,7 +182,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "missing_rows_hold_back",
         claim: "A node that knows of rows that it lacks is not ready and does not begin to seal, even after its boot grace.",
-        source: "docs/cluster/issuance.md, Missing rows",
+        source: "src/core/spec/issuance.md, Missing rows",
         needs: Needs::issuance(2..=3, Issuing::Unfenced).on(Simulates::WholeNode),
         situation: lose_the_issuer_during_a_pull,
         check: Check::Invariant {

@@ -1,4 +1,4 @@
-//! The promises of `docs/cluster/netting.md`, apart from take-over.
+//! The promises of `src/core/spec/netting.md`, apart from take-over.
 
 use std::time::Duration;
 
@@ -18,9 +18,9 @@ use crate::scenario::model::{Action, HostIx, Target, Transfers, Value, Work};
 
 const ANY: Needs = Needs::netting(1..=3, Paying::Any);
 pub(super) const WHOLE: Needs = ANY.on(Simulates::WholeNode);
-const ACCEPTING: &str = "docs/cluster/netting.md, Accepting movements";
-const CLOSING: &str = "docs/cluster/netting.md, Closing a session";
-pub(super) const ORPHANS: &str = "docs/cluster/netting.md, Orphans";
+const ACCEPTING: &str = "src/core/spec/netting.md, Accepting movements";
+const CLOSING: &str = "src/core/spec/netting.md, Closing a session";
+pub(super) const ORPHANS: &str = "src/core/spec/netting.md, Orphans";
 
 pub(super) const fn refusal(code: &'static str) -> Check {
     Check::Invariant { rule: "reference_model", evidence: Evidence::Code(code) }
@@ -98,7 +98,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "issued_is_credited",
         claim: "Each node reports the issued supply to the store at a fixed interval.",
-        source: "docs/cluster/netting.md, What is issued",
+        source: "src/core/spec/netting.md, What is issued",
         needs: Needs { issuance: Issuing::Any, ..Needs::netting(1..=3, Paying::Credits) },
         situation: issue_for_a_while,
         check: Check::Every(Timed {
@@ -126,7 +126,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "pending_funds_wait",
         claim: "Money of an unsettled session gives `FUNDS.PENDING` in other scopes, and holds up the rest of a batch.",
-        source: "docs/cluster/netting.md, Batches",
+        source: "src/core/spec/netting.md, Batches",
         needs: ANY,
         situation: spend_pending_money,
         check: refusal("FUNDS.PENDING"),
@@ -157,7 +157,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "refused_chunk_replayed",
         claim: "If money has left a wallet outside of netting, its session is posted movement by movement.",
-        source: "docs/cluster/netting.md, Settle",
+        source: "src/core/spec/netting.md, Settle",
         needs: ANY,
         situation: withdraw,
         check: Check::Invariant {
@@ -168,7 +168,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "lost_scope_misrouted",
         claim: "A node refuses a scope that it does not own with `SESSION.MISROUTED`, also after the list has changed.",
-        source: "docs/cluster/netting.md, List changes",
+        source: "src/core/spec/netting.md, List changes",
         needs: Needs::netting(2..=3, Paying::Any),
         situation: change_the_list,
         check: refusal("SESSION.MISROUTED"),
@@ -176,7 +176,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "altered_journal_refused",
         claim: "A session whose journal was altered gives `CHAIN.BROKEN`, and nothing of it is posted.",
-        source: "docs/cluster/netting.md, The hash chain",
+        source: "src/core/spec/netting.md, The hash chain",
         needs: ANY,
         situation: alter_a_journal,
         check: refusal("CHAIN.BROKEN"),
@@ -184,7 +184,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "altered_balance_refused",
         claim: "An altered balance gives `LEDGER.ALTERED` until a `reconcile`, while other payments continue.",
-        source: "docs/cluster/netting.md, What is altered",
+        source: "src/core/spec/netting.md, What is altered",
         needs: ANY,
         situation: alter_a_balance,
         check: refusal("LEDGER.ALTERED"),
@@ -192,7 +192,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "lost_history_reported",
         claim: "A follower of the feed gets `HISTORY.CHANGED` if a settlement that it has seen is lost, and health counts the loss.",
-        source: "docs/cluster/netting.md, Results",
+        source: "src/core/spec/netting.md, Results",
         needs: WHOLE,
         situation: lose_a_settlement,
         check: refusal("HISTORY.CHANGED"),

@@ -1,4 +1,4 @@
-//! The promises of `docs/cluster/netting.md` about a node that shuts down.
+//! The promises of `src/core/spec/netting.md` about a node that shuts down.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The promises of take-over in `docs/cluster/netting.md`.
+//! The promises of take-over in `src/core/spec/netting.md`.
 //!
 //! A caller sees the node list of each node through `owner`, and through `SESSION.MISROUTED`. So a promise is kept once every node
 //! goes by the new list, and not when the store has it.
@@ -20,8 +20,8 @@ use crate::scenario::catalog::{action, on};
 use crate::scenario::engines::TAKEOVER_AFTER;
 use crate::scenario::model::{HostIx, Target};
 
-const TAKEOVER: &str = "docs/cluster/netting.md, Take-over";
-const UNREACHABLE: &str = "docs/cluster/netting.md, Unreachable nodes";
+const TAKEOVER: &str = "src/core/spec/netting.md, Take-over";
+const UNREACHABLE: &str = "src/core/spec/netting.md, Unreachable nodes";
 const PAIR: Needs = Needs::netting(2..=4, Paying::Takeover);
 
 pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
@@ -88,7 +88,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "evicted_node_removed",
         claim: "An evicted node loses its scopes and fails `/health/commit`, but stays ready while its peers reach it.",
-        source: "docs/cluster/netting.md, Evict a node",
+        source: "src/core/spec/netting.md, Evict a node",
         needs: PAIR,
         situation: |situation| _ = situation.strike("evict"),
         check: Check::Within(Timed {

@@ -81,7 +81,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     Promise {
         name: "abandoned_store_refused",
         claim: "A node that starts on the database that its peers have left waits for them and takes no payment, even if it lists only itself.",
-        source: "docs/cluster/netting.md, Verification",
+        source: "src/core/spec/netting.md, Verification",
         needs: WITH_PEERS,
         situation: restart_with_the_old_url,
         check: Check::Always(Timed {

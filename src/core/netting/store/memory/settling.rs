@@ -1,7 +1,7 @@
 //! What changes balances: settling a session, chunk by chunk or one movement after the other, transfers, and credits of
 //! what was issued.
 //!
-//! Spec: docs/cluster/netting.md, Settle; Movements; What is issued.
+//! Spec: src/core/spec/netting.md, Settle; Movements; What is issued.
 
 use alloc::string::String;
 use alloc::vec::Vec;
