@@ -500,6 +500,7 @@ impl<'a> Rota<'a> {
         }
 
         if let Some(stack) = self.like.stack.as_ref().filter(|_| situation.course.loses_members()) {
+            // A replica that is the only host of a check is never lost, or that check could not run.
             hosts.retain(|host| stack.checks.iter().all(|check| stack.runs_without(check, &[*host])));
         }
         for condition in situation.conditions {

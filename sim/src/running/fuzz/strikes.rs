@@ -489,6 +489,7 @@ impl<'a> Planner<'a> {
 
     fn lose_members(&mut self, episode: &mut Episode, cell: &CellPlan, slot: Slot<'a>) {
         let service = self.stack.and_then(|stack| stack.service_of(cell.hosts[0]));
+        // A state machine has no `may_lose`, so it loses as many nodes as its quorum allows.
         let may_lose = service.map_or_else(|| self.rota.count_spare_nodes(), |service| service.may_lose);
         // A campaign without a file also draws clusters that are too small.
         if may_lose == 0 {
