@@ -98,12 +98,12 @@ fn help_explains_topics_and_commands_and_suggests_for_what_is_neither() {
     let all = firedrill(&["help"]);
     assert_eq!(out(&all), out(&firedrill(&[])), "without a topic it is the help of the command");
     let all = out(&all);
-    let commands =
-        all.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
-    let commands: Vec<&str> =
-        commands.filter_map(|line| line.strip_prefix("  ")?.split(' ').next()).collect();
-    assert!(commands.contains(&"look"), "{all}");
-    for command in commands.into_iter().filter(|command| !command.is_empty()) {
+    let commands = all.lines().skip_while(|line| *line != "Commands:").take_while(|line| *line != "Options:");
+    let commands = commands.filter_map(|line| line.strip_prefix("  ")?.split(' ').next());
+    let commands: Vec<&str> = commands.filter(|command| !command.is_empty()).collect();
+    assert_eq!(commands[..6], ["init", "run", "fuzz", "explain", "look", "keep"], "{all}");
+    assert!(commands.contains(&"why") && commands.contains(&"completions"), "{all}");
+    for command in commands {
         assert!(
             out(&firedrill(&["help", command])).contains(&format!("Usage: firedrill {command}")),
             "{command}"
@@ -534,7 +534,7 @@ fn lists_name_what_there_is() {
     assert!(out(&verbs).contains("minority"), "{}", out(&verbs));
     let facts = firedrill(&["list", "facts"]);
     ended(&facts, 0);
-    for word in ["at_end", "keys: name, equals, at_least", "{ down = \"b\", on = \"a\" }"] {
+    for word in ["at_end", "(0 or more) The minimum value.", "{ down = \"b\", on = \"a\" }"] {
         assert!(out(&facts).contains(word), "{}", out(&facts));
     }
     let oracles = firedrill(&["list", "oracles"]);

@@ -277,7 +277,7 @@ def record_command(release: str, binary: Path, out: Path, scratch: Path) -> None
         (out / "reports" / f"shard-{shard}.json").write_text(output(fuzz, scratch))
     if "--corpus" in flags([binary, "fuzz"]):
         output([binary, "fuzz", "--seeds", "0..4", "--corpus", out / "corpus"], scratch)
-    listed = output([binary, "--help"]).split("Commands:\n")[1].split("\n\n")[0]
+    listed = output([binary, "--help"]).split("Commands:\n")[1].split("\nOptions:")[0]
     commands = re.findall(r"^  ([a-z]+) ", listed, re.MULTILINE)
     known = {command: flags([binary, command]) for command in commands if command != "help"}
     (out / "flags.json").write_text(json.dumps(known, indent=1) + "\n")

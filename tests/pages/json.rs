@@ -1,7 +1,8 @@
 //! `docs/reference/json.md`, generated from what the command prints for a failing drill of each back end.
 //!
 //! Names and types are those of the output. A field that `json.txt` does not describe fails the test, as does a description of a
-//! field that is gone.
+//! field that is gone. A section of that file whose heading begins with `###` describes nested or optional fields, which the samples
+//! may lack, so it is only copied.
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -15,11 +16,11 @@ use super::commands::printed;
 const HEAD: &str = "\
 # JSON
 
-With `--format json`, a command prints one object per line. Times are simulated microseconds since the start of the drill, except
-for `real_us`. A field that does not apply is `null`. Later releases add fields, so ignore those that you do not know; some that are
-not listed here are former spellings, which stay. A file that cannot be played gives `path`, `verdict`, `exit_code` and `problems`.
+<!-- Generated from tests/pages/json.txt: UPDATE_DOCS=1 cargo test --test suite the_reference_of -- --include-ignored -->
 
-This page is generated from the code. To regenerate it: `UPDATE_DOCS=1 cargo test --test suite reference`.
+With `--format json`, a command prints one object per line. Times are simulated microseconds since the start of the drill, except
+for `real_us`. A field that does not apply is `null` or absent. Later releases add fields, so ignore those that you do not know. Former
+spellings of fields are still printed, but not listed here. A file that cannot be run gives `path`, `verdict`, `exit_code` and `problems`.
 ";
 
 /// The description of a field that is only printed for scripts written against a release.
@@ -98,7 +99,15 @@ fn the_reference_of_json_has_every_field_that_is_printed() {
     for section in include_str!("json.txt").split("\n\n") {
         let mut lines = section.lines().map(|line| line.split_once(": ").unwrap());
         let (command, about) = lines.next().unwrap();
-        page += &format!("\n## `{command}`\n\n{about}\n\n| field | type | |\n|---|---|---|\n");
+        if command.starts_with("###") {
+            page += &format!("\n{command}\n\n{about}\n\n| field | meaning |\n|---|---|\n");
+            for (names, doc) in lines {
+                page += &format!("| `{}` | {doc} |\n", names.replace(' ', "`, `"));
+            }
+            continue;
+        }
+
+        page += &format!("\n## `{command}`\n\n{about}\n\n| field | type | meaning |\n|---|---|---|\n");
         let mut described = if command == "explain" { fields("run") } else { BTreeSet::new() };
         described.remove("real_us");
         for (names, doc) in lines {

@@ -265,18 +265,14 @@ fn every_command_of_the_pages_does_what_it_says() {
 
 #[test]
 fn no_page_speaks_of_a_command_that_this_version_lacks() {
-    let help =
-        Command::new(env!("CARGO_BIN_EXE_firedrill")).arg("help").output().expect("the command starts");
-    let help = String::from_utf8(help.stdout).expect("help is text");
-    let list = help.split("\nCommands:\n").nth(1).and_then(|rest| rest.split("\n\n").next()).unwrap_or("");
-    let commands: Vec<_> = list.lines().filter_map(|line| line.split_whitespace().next()).collect();
+    let commands = ["Commands", "More commands"].map(commands::commands_under).concat();
     let (mut lacking, mut seen) = (Vec::new(), 0);
     for page in pages().into_iter().chain(["CHANGELOG.md".to_owned()]) {
         let text = read(&page);
         let words = text.split("`firedrill ").skip(1).filter_map(|rest| rest.split(['`', ' ', '\n']).next());
         for word in words.filter(|word| word.starts_with(|c: char| c.is_ascii_lowercase())) {
             seen += 1;
-            if !commands.contains(&word) {
+            if !commands.iter().any(|command| command == word) {
                 lacking.push(format!("{page}: firedrill {word}"));
             }
         }

@@ -4,22 +4,30 @@ use std::io::{self, Write};
 
 use firedrill::backend::Listing;
 use firedrill::terminal;
+use firedrill::terminal::keys::{
+    DETAIL_INDENT, INDENT, write_heading, write_keys, write_rows, write_tables, write_types, write_verb,
+};
 use firedrill::terminal::style::{ASKED, FAINT, STRONG, paint};
-use firedrill::terminal::wrap::{hanging, padded, width};
+use firedrill::terminal::wrap::hanging;
 
 use crate::oracles::RULES;
 use crate::oracles::promises::table;
 use crate::sabotage::SABOTAGE;
 use crate::scenario::catalog::{
-    EXPECT, FACTS, Key, MESSAGES, SYMBOLS, events, needs_bytes, verbs as all_verbs,
+    EXPECT, FACTS, FactName, MESSAGES, SYMBOLS, TOP, VIEW, events, is_former, needs_bytes, verbs as all_verbs,
 };
 
-pub(super) const LISTINGS: [Listing; 5] = [
+pub(super) const LISTINGS: [Listing; 6] = [
     Listing { name: "verbs", about: "What a step can do, on which engine, and to which nodes", write: verbs },
     Listing {
         name: "facts",
         about: "What an expectation can require, and the events that expectations and `when` can name",
         write: facts,
+    },
+    Listing {
+        name: "keys",
+        about: "The tables and keys of scenario files for the built-in cluster",
+        write: keys,
     },
     Listing {
         name: "oracles",
@@ -40,85 +48,50 @@ pub(super) const LISTINGS: [Listing; 5] = [
 ];
 
 fn verbs(out: &mut dyn Write) -> io::Result<()> {
-    let cells = terminal::cells();
-    let name_cells = all_verbs().iter().map(|verb| width(verb.name)).max().unwrap_or(0);
-    let indent = 2 + name_cells + 2;
     for verb in all_verbs() {
-        let name = padded(verb.name, name_cells);
-        writeln!(out, "  {}  {}", paint(STRONG, name), hanging(verb.doc, indent, cells))?;
-        let gap = " ".repeat(indent);
-        let example = hanging(verb.example, indent, cells);
-        writeln!(out, "{gap}{}", paint(ASKED, example))?;
-        let mut notes = Vec::new();
-        if let Some(ends) = verb.ends {
-            notes.push(format!("`for` {ends}"));
-        }
-        if needs_bytes(verb) {
-            notes.push("runs on the full wire".to_owned());
-        }
-        if !notes.is_empty() {
-            writeln!(out, "{gap}{}", paint(FAINT, notes.join(" · ")))?;
-        }
+        let remark = if needs_bytes(verb) { Some("runs on the full wire") } else { None };
+        write_verb(verb, remark, out)?;
     }
-    writeln!(out, "\nA target is a host, a list of hosts, or one of:")?;
-    words(SYMBOLS.iter().map(|&(name, doc)| Word { name, doc, ..Word::default() }), out)?;
-    writeln!(out, "\nA kind of message, for `only`:")?;
-    words(MESSAGES.iter().map(|&(name, doc)| Word { name, doc, ..Word::default() }), out)?;
-    Ok(())
+
+    write_heading("A target is a host, a list of hosts, or one of", out)?;
+    write_rows(SYMBOLS, INDENT, out)?;
+
+    write_heading("A kind of message, for `only`", out)?;
+    write_rows(MESSAGES, INDENT, out)
 }
 
 /// The parts of an expectation: when it holds, what holds, and the events.
 fn facts(out: &mut dyn Write) -> io::Result<()> {
-    writeln!(out, "When an expectation must hold:")?;
-    words(EXPECT.iter().map(|&Key { name, doc, .. }| Word { name, doc, ..Word::default() }), out)?;
-    writeln!(out, "\nFacts go next to `by` and `within`, or in the value of a key such as `at_end`:")?;
-    writeln!(out, "  {}\n", paint(ASKED, "at_end = { view = [\"a\", \"b\"] }"))?;
-    let facts = FACTS.iter().map(|fact| {
-        let keys = fact.kind.keys();
-        Word { name: fact.name, doc: fact.doc, example: fact.example, keys }
-    });
-    words(facts, out)?;
-    writeln!(out, "\nEvents, for the fact `event` and for `when` in a step:")?;
-    let events = events().filter(|event| !crate::scenario::catalog::is_former(event.doc)).map(|event| Word {
-        name: event.name,
-        doc: event.doc,
-        example: event.example,
-        ..Word::default()
-    });
-    words(events, out)?;
-    Ok(())
-}
+    writeln!(out, "When an expectation must hold:\n")?;
+    write_keys(EXPECT, INDENT, out)?;
 
-/// A word of the scenario language, as it is listed.
-#[derive(Debug, Default)]
-struct Word {
-    name: &'static str,
-    doc: &'static str,
-    /// An example to copy, if there is one.
-    example: &'static str,
-    /// The keys of its table, if it is one.
-    keys: &'static [Key],
-}
+    write_heading(
+        "Facts go next to `by` and `within`, or in a value, as in at_end = { view = [\"a\", \"b\"] }",
+        out,
+    )?;
+    for fact in FACTS {
+        // A view may also be a plain list, so its type does not name the keys of its table.
+        let keys = if let FactName::View = fact.fact { VIEW } else { fact.kind.keys() };
+        example(fact.example, fact.doc, out)?;
+        write_keys(keys, DETAIL_INDENT, out)?;
+    }
 
-/// Words in two columns, with details below each.
-fn words(words: impl Iterator<Item = Word>, out: &mut dyn Write) -> io::Result<()> {
-    let words: Vec<Word> = words.collect();
-    let cells = terminal::cells();
-    let name_cells = words.iter().map(|word| width(word.name)).max().unwrap_or(0);
-    let indent = 2 + name_cells + 2;
-    let gap = " ".repeat(indent);
-    for Word { name, doc, example, keys } in words {
-        let name = padded(name, name_cells);
-        writeln!(out, "  {}  {}", paint(STRONG, name), hanging(doc, indent, cells))?;
-        if !example.is_empty() {
-            writeln!(out, "{gap}{}", paint(ASKED, hanging(example, indent, cells)))?;
-        }
-        if !keys.is_empty() {
-            let keys: Vec<_> = keys.iter().map(|key| key.name).collect();
-            writeln!(out, "{gap}{}", paint(FAINT, format!("keys: {}", keys.join(", "))))?;
-        }
+    write_heading("Events, for the fact `event` and for `when` in a step", out)?;
+    for event in events().filter(|event| !is_former(event.doc)) {
+        example(event.example, event.doc, out)?;
     }
     Ok(())
+}
+
+/// Writes a line to copy, and its description below it.
+fn example(line: &str, doc: &str, out: &mut dyn Write) -> io::Result<()> {
+    writeln!(out, "  {}", paint(ASKED, line))?;
+    writeln!(out, "{}{}", " ".repeat(DETAIL_INDENT), hanging(doc, DETAIL_INDENT, terminal::cells()))
+}
+
+fn keys(out: &mut dyn Write) -> io::Result<()> {
+    write_tables(TOP, out)?;
+    write_types(out)
 }
 
 fn oracles(out: &mut dyn Write) -> io::Result<()> {
@@ -138,7 +111,8 @@ fn promises(out: &mut dyn Write) -> io::Result<()> {
     for promise in table::promises() {
         writeln!(out, "  {}", paint(STRONG, promise.name))?;
         writeln!(out, "    {}", hanging(promise.claim, 4, cells))?;
-        let source = format!("{}; {}", promise.deadline(), promise.source);
+        let fewest_nodes = promise.needs.nodes.start();
+        let source = format!("{}; {fewest_nodes} or more nodes; {}", promise.deadline(), promise.source);
         writeln!(out, "    {}", paint(FAINT, hanging(&source, 4, cells)))?;
     }
     writeln!(

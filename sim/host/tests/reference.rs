@@ -55,28 +55,28 @@ fn page() -> String {
         (
             "Not permitted",
             format!(
-                "These fail with `EPERM`, as for any ordinary user. For root that is reported.\n\n{}",
+                "These fail with `EPERM`, as for any ordinary user. If root makes such a call, the drill reports it.\n\n{}",
                 paragraph(Support::Privileged)
             ),
         ),
         (
             "Absent",
             format!(
-                "These fail with `ENOSYS`, as on an older Linux. Libraries know another way.\n\n{}",
+                "These fail with `ENOSYS`, as on an older Linux. Libraries then fall back to other calls.\n\n{}",
                 paragraph(Support::Absent)
             ),
         ),
         (
             "Optional",
             format!(
-                "These fail with `ENOSYS`. Programs probe for them, so that is reported only if one then gives up.\n\n{}",
+                "These fail with `ENOSYS`. Programs probe for them, so the drill reports such a call only if its program then gives up.\n\n{}",
                 paragraph(Support::Optional)
             ),
         ),
         (
             "Refused",
             format!(
-                "These and all others fail with `ENOSYS`, which is reported.\n\n{}",
+                "These and all others fail with `ENOSYS`, and the drill reports them.\n\n{}",
                 paragraph(Support::Refused)
             ),
         ),

@@ -2,28 +2,32 @@
 
 use std::io::{self, Write};
 
-use crate::model::file::{Form, Key};
-use crate::model::scenario::{BREAKPOINT, top};
+use crate::model::scenario::{BREAKPOINT, CLAIM, top};
+use crate::output::terminal::keys::{
+    INDENT, write_heading, write_keys, write_rows, write_tables, write_types, write_verb,
+};
 use crate::running::drill::Driver;
-
-/// A title, and rows of a word and what it means.
-type Section = (String, Vec<(&'static str, &'static str)>);
 
 pub(super) fn list<S: Driver>(out: &mut dyn Write) -> io::Result<()> {
     let words = S::dialect();
-    for (title, rows) in tables(top(&words)) {
-        section(&title, &rows, out)?;
-    }
+    write_tables(top(&words), out)?;
     section("[config] and [config_for.HOST]", S::settings(), out)?;
-    writeln!(out, "\nWhat a step does:\n")?;
+
+    write_heading("What a step does", out)?;
     for verb in &words.verbs {
-        writeln!(out, "  {}\n      {}", verb.example, verb.doc)?;
+        write_verb(verb, None, out)?;
     }
     section("Targets, besides host names", &rows(&words.symbols, |row| (row.name, row.doc)), out)?;
     section("Kinds of message, for `only`", &rows(&words.messages, |row| (row.name, row.doc)), out)?;
-    section("Events, for `when` and for expectations", &rows(&words.events, |row| (row.name, row.doc)), out)?;
+
+    section(
+        "Events, for `when` and for expectations; `on` names the host",
+        &rows(&words.events, |row| (row.name, row.doc)),
+        out,
+    )?;
     if words.capabilities.breakpoints {
-        section("A breakpoint, for `when`", &rows(BREAKPOINT, |key| (key.name, key.doc)), out)?;
+        write_heading("A breakpoint, for `when`", out)?;
+        write_keys(BREAKPOINT, INDENT, out)?;
     } else if words.has_machine_calls() {
         let calls = [
             ("message", "It has sent a message. `kind` names a `frame_kind`."),
@@ -34,26 +38,16 @@ pub(super) fn list<S: Driver>(out: &mut dyn Write) -> io::Result<()> {
         ];
         section("Calls of a node, for `when = { call = … }`", &rows(&calls, |call| *call), out)?;
     }
-    section("Facts, for expectations", &rows(&words.facts, |row| (row.name, row.doc)), out)?;
-    let invariants: Vec<_> = words.all_invariants().collect();
-    section("Invariants", &rows(&invariants, |row| (row.name, row.demands)), out)
-}
 
-/// The keys of a file and of each of its tables.
-fn tables(top: &'static [Key]) -> Vec<Section> {
-    let keys = |keys: &'static [Key]| rows(keys, |key| (key.name, key.doc));
-    let table = |key: &'static Key| {
-        if let Form::Named(each) = key.kind.form {
-            return (format!("[{}.NAME]", key.name), keys(each.keys()));
-        }
-        let name = if let Form::Tables(_) = key.kind.form {
-            format!("[[{}]]", key.name)
-        } else {
-            format!("[{}]", key.name)
-        };
-        (name, keys(key.kind.keys()))
-    };
-    std::iter::once(("Top-level keys".to_owned(), keys(top))).chain(top.iter().map(table)).collect()
+    section("Facts, for expectations", &rows(&words.facts, |row| (row.name, row.doc)), out)?;
+    if !words.facts.is_empty() {
+        write_heading("A fact takes a value, or a table of these keys", out)?;
+        write_keys(CLAIM, INDENT, out)?;
+    }
+
+    let invariants: Vec<_> = words.all_invariants().collect();
+    section("Invariants", &rows(&invariants, |row| (row.name, row.demands)), out)?;
+    write_types(out)
 }
 
 fn rows<T>(of: &[T], row: impl Fn(&T) -> (&'static str, &'static str)) -> Vec<(&'static str, &'static str)> {
@@ -64,7 +58,6 @@ fn section(title: &str, rows: &[(&str, &str)], out: &mut dyn Write) -> io::Resul
     if rows.is_empty() {
         return Ok(());
     }
-    let width = rows.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
-    writeln!(out, "\n{title}:\n")?;
-    rows.iter().try_for_each(|(name, doc)| writeln!(out, "  {name:<width$}  {doc}"))
+    write_heading(title, out)?;
+    write_rows(rows, INDENT, out)
 }

@@ -56,15 +56,20 @@ pub(super) fn command(backends: &[&dyn Backend], is_of_a_system: bool) -> clap::
     for backend in backends {
         cli = backend.extend(cli);
     }
+
+    let template = topics::help_template(&cli);
     // Examples are shown as they have to be typed.
-    cli.mut_subcommands(|command| match command.get_after_help().map(ToString::to_string) {
-        Some(help) => command.after_help(help.replace("  firedrill ", &format!("  {} ", name()))),
-        None => command,
+    cli.help_template(template).mut_subcommands(|command| {
+        match command.get_after_help().map(ToString::to_string) {
+            Some(help) => command.after_help(help.replace("  firedrill ", &format!("  {} ", name()))),
+            None => command,
+        }
     })
 }
 
 const LIST: &str = "\
 Examples:
+  firedrill list programs                             every key and verb for programs, with types and defaults
   firedrill list scenarios                            the scenarios in the folder `scenarios`
   firedrill list scenarios scenarios/netting          those of one folder";
 

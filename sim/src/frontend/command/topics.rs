@@ -11,7 +11,7 @@ use crate::analysis::backend::Halt;
 use crate::model::exit::Exit;
 use crate::output::terminal;
 use crate::output::terminal::style::{STRONG, paint};
-use crate::output::terminal::wrap::wrap;
+use crate::output::terminal::wrap::{hanging, padded, width, wrap};
 
 /// The topics of every back end.
 const TOPICS: [Topic; 4] = [
@@ -51,6 +51,12 @@ const COMMANDS: [&str; 17] = [
     "firedrill",
 ];
 
+/// The commands that most people need, in the order in which they need them. The help lists them before the others.
+const COMMON_COMMANDS: [&str; 6] = ["init", "run", "fuzz", "explain", "look", "keep"];
+
+/// The width at which clap wraps the rest of the help.
+const HELP_CELLS_MAX: usize = 100;
+
 const FIRST: &str = "\
 First drill:
   firedrill init --program ./app --database postgresql  for a web service
@@ -62,13 +68,14 @@ First drill:
 
 When one fails:
   firedrill explain FILE        show node states and the events before the failure
-  firedrill why FILE            find the event that made the failure inevitable
-  firedrill report FILE         write an HTML report with a timeline
   firedrill look FILE           inspect a server's threads, files and traffic
+  firedrill report FILE         write an HTML report with a timeline
+  firedrill keep FILE           make a finding a regression test
 
 A drill of your own:
   firedrill list programs       the keys, verbs, facts and events for a server
-  firedrill list verbs          what a step can do to the cluster that comes with firedrill
+  firedrill list keys           the keys for the cluster that comes with firedrill
+  firedrill list verbs          what a step can do to that cluster
   firedrill list facts          what an expectation can require
   firedrill validate FILE       check for errors without running anything
 
@@ -77,6 +84,32 @@ A drill of your own:
 /// In the order in which a newcomer needs them.
 fn all(backends: &[&dyn Backend]) -> impl Iterator<Item = Topic> {
     backends.iter().flat_map(|backend| backend.topics()).copied().chain(TOPICS)
+}
+
+/// The layout of the command's own help. It is clap's, except that the commands are in two groups, which clap cannot do.
+pub(super) fn help_template(cli: &clap::Command) -> String {
+    let visible = || cli.get_subcommands().filter(|command| !command.is_hide_set());
+    let common =
+        COMMON_COMMANDS.iter().filter_map(|name| visible().find(|command| command.get_name() == *name));
+    let others = visible().filter(|command| !COMMON_COMMANDS.contains(&command.get_name()));
+
+    let styles = cli.get_styles();
+    let heading = |text| paint(*styles.get_header(), text);
+    let name_cells = visible().map(|command| width(command.get_name())).max().unwrap_or(0);
+    let cells = terminal::cells().min(HELP_CELLS_MAX);
+    let line = |command: &clap::Command| {
+        let name = paint(*styles.get_literal(), padded(command.get_name(), name_cells));
+        let about = command.get_about().map(ToString::to_string).unwrap_or_default();
+        format!("  {name}  {}\n", hanging(&about, name_cells + 4, cells))
+    };
+
+    let sections = [
+        "{about-with-newline}\n{usage-heading} {usage}\n".to_owned(),
+        format!("{}\n{}", heading("Commands:"), common.map(line).collect::<String>()),
+        format!("{}\n{}", heading("More commands:"), others.map(line).collect::<String>()),
+        format!("{}\n{{options}}{{after-help}}", heading("Options:")),
+    ];
+    sections.join("\n")
 }
 
 /// Below the help of the command itself.

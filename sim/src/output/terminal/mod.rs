@@ -1,6 +1,7 @@
 //! What a terminal shows of a run: its timeline, and its lanes at a pace that people can follow.
 
 pub(crate) mod diagnostic;
+pub mod keys;
 mod lanes;
 mod line;
 pub(crate) mod processes;
