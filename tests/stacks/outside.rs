@@ -150,7 +150,7 @@ fn each_planted_bug_of_the_checkout_fails_its_check() {
         ("double", "error_reply", "no outside effect happens twice"),
         ("lost", "error_reply", "no outside effect is lost"),
         ("ignored", "error_reply", "no outside effect is lost"),
-        ("orphan", "error_reply", "no outside effect lacks its write"),
+        ("orphan", "error_reply", "no outside effect happens without its write being stored"),
     ] {
         let report =
             checkout(bug).json(&format!("fuzz stack.toml --faults {faults} --seeds 0..3 --shrink-for 0s"), 1);

@@ -189,7 +189,14 @@ impl Drill for Loaded {
         let mut fields: Map<String, Value> = crate::convert::convert(&story);
         fields.remove("verdict");
 
-        let story = Story { text, has_reasons: true, fields, more: None, second_digest: None };
+        let story = Story {
+            text,
+            has_reasons: true,
+            fields,
+            more: None,
+            second_digest: None,
+            files: Default::default(),
+        };
         Ok((outcome(&self.scenario, &options, run), story))
     }
 

@@ -1,6 +1,6 @@
 //! The story of a system's run: how it came to its end, who believed what, and which steps it takes.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Write as _};
 use std::sync::Arc;
 use std::time::Duration;
@@ -120,10 +120,12 @@ pub(crate) fn story<S: Driver>(
             fields,
             more: None,
             second_digest: None,
+            files: BTreeMap::new(),
         };
     }
-    let cause = Diagnosis::of(&pool, &scenario, record, &play.stop);
+    let cause = Diagnosis::of(&pool, &scenario, record, play.is_for_finding, &play.stop);
     let second_digest = cause.as_ref().map(|cause| cause.evidence.digest);
+    let files = cause.as_ref().map(|cause| cause.files.clone()).unwrap_or_default();
     let mut text = cause.as_ref().map(tell_cause).unwrap_or_default();
     let (chain, left_out) = match &cause {
         Some(cause) => {
@@ -145,14 +147,15 @@ pub(crate) fn story<S: Driver>(
     let restarts = if cause.is_some() { Restarts::of(&scenario, record) } else { Restarts::default() };
     fields.extend(cause.map(|cause| ("cause".to_owned(), json!(cause))));
     let (wanted, seed) = (Wanted::of(&scenario, record).filter(|_| record.void.is_none()), record.seed);
-    let other_seeds = if is_worth_other_seeds(&scenario, record) { OTHER_SEEDS } else { 0 };
+    let other_seeds =
+        if is_worth_other_seeds(&scenario, record, play.is_for_finding) { OTHER_SEEDS } else { 0 };
     let more = move |stop: &Stop, show: &mut dyn FnMut(&str)| {
         let takes = wanted.map(|wanted| {
             what_it_takes(&pool, &scenario, &restarts, (&wanted, seed), other_seeds, stop, show)
         });
         Map::from_iter([("takes".to_owned(), json!(takes))])
     };
-    Story { text, has_reasons: false, fields, more: Some(Box::new(more)), second_digest }
+    Story { text, has_reasons: false, fields, more: Some(Box::new(more)), second_digest, files }
 }
 
 fn section(title: &str, entries: &[Entry]) -> String {

@@ -77,11 +77,6 @@ impl Stop {
         self.work.as_ref().map(|(meter, end)| end.saturating_sub(meter.read()))
     }
 
-    /// How much more real time it allows, if it has a deadline.
-    pub(crate) fn time_left(&self) -> Option<Duration> {
-        self.deadline.map(|deadline| deadline.saturating_duration_since(now()))
-    }
-
     pub(crate) fn or_at(&self, decided: Option<Decided>) -> Self {
         Self { decided, ..self.clone() }
     }

@@ -23,7 +23,7 @@ ROUND = 50
 BUGS = {
     "double": "no outside effect happens twice",
     "lost": "no outside effect is lost",
-    "orphan": "no outside effect lacks its write",
+    "orphan": "no outside effect happens without its write being stored",
     "ignored": "no outside effect is lost",
 }
 

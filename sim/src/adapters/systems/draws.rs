@@ -4,7 +4,6 @@ use std::cell::Cell;
 use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
 
 use firedrill_world::HostIx;
 
@@ -20,7 +19,7 @@ use crate::analysis::shrink::symptoms;
 use crate::analysis::steer::{self, Drills, Outline, Reached, reached};
 use crate::model::ordering::{Gather, OrderByKey};
 use crate::model::outcome::Failure;
-use crate::model::record::{Expectation, Record, ServiceWork};
+use crate::model::record::{Expectation, NominalCost, Record, ServiceWork};
 use crate::model::scenario::stack::SETUP;
 use crate::model::scenario::{
     Breakpoint, CHECKED, Demands, Dialect, DrillSpec, EngineKind, Fact, FaultSet, FuzzOptions, MEETS_WORK,
@@ -32,7 +31,8 @@ use crate::running::drill::{
     Driver, Options, Random, first_influence, random_drills, recovery, surveyed, words_for_drawing,
 };
 use crate::running::fuzz::{
-    CrashPoints, POWER_LOSS, Rota, SeedOrder, confine, draw_drill, fit_to_stack, may_end_below_quorum, spare,
+    CrashPoints, POWER_LOSS, Rota, SeedOrder, confine, draw_drill, fit_to_stack, is_worth_ageing_in_steps,
+    may_end_below_quorum, spare,
 };
 use crate::running::pool::{Lookahead, Pool, Reuse, RunRequest};
 use crate::running::stop::Stop;
@@ -56,7 +56,7 @@ pub(crate) struct RandomDrills<S: Driver> {
     survival: Survival,
     controls: Controls,
     /// The nominal cost of the survey of programs, if its set-up has succeeded.
-    survey_cost: Option<Duration>,
+    survey_cost: Option<NominalCost>,
     order: Option<SeedOrder>,
     /// The only engine of the campaign, if the file or the command line has chosen one.
     pub(super) engine: Option<EngineKind>,
@@ -74,10 +74,15 @@ impl<S: Driver> RandomDrills<S> {
         let words = words_for_drawing(&pool.system);
         let survey_cost = Cell::new(None);
         let play = |drill, options| {
-            let record = pool.play(&RunRequest::new(drill).with(options).reusing(Reuse::SETUP), stop)?;
+            let mut request = RunRequest::new(drill).with(options);
+            if survey_cost.get().is_some_and(|cost| !is_worth_ageing_in_steps(cost)) {
+                request = request.reusing(Reuse::SETUP);
+            }
+
+            let record = pool.play(&request, stop)?;
             let has_come_up = record.violation.as_ref().is_none_or(|broken| broken.oracle != SETUP.name);
             if has_come_up && record.void.is_none() && words.capabilities.programs {
-                survey_cost.update(|first| first.or(Some(record.cost.setup + record.cost.drill)));
+                survey_cost.update(|first| first.or(Some(record.cost)));
             }
             Ok(record)
         };
@@ -299,6 +304,7 @@ impl<S: Driver> RandomDrills<S> {
             symptoms: symptoms(drill, &record),
             attempt,
             fault_pair: struck_pair(drill, &acted),
+            is_stuck: record.is_stuck(drill),
             ..Tested::default()
         };
         tested.judge(&self.tuning, record, drill.waivers());
@@ -488,7 +494,7 @@ impl<S: Driver> Draws for RandomDrills<S> {
         })
     }
 
-    fn survey_cost(&self) -> Option<Duration> {
+    fn survey_cost(&self) -> Option<NominalCost> {
         self.survey_cost
     }
 
@@ -519,6 +525,11 @@ impl<S: Driver> Draws for RandomDrills<S> {
         }
 
         Some(recovery(&self.pool.system, drill).complete(&fewer)).filter(|drill| self.can_be_a_file(drill))
+    }
+
+    fn hurried(&self, drill: &DrillSpec) -> Option<DrillSpec> {
+        // The timeout of a periodic check depends on the wait, so each change of the wait would repeat the set-up.
+        if drill.has_periodic_checks() { None } else { drill.hurried() }
     }
 
     fn optional_faults(&self, drill: &DrillSpec) -> Option<FaultSet> {

@@ -9,15 +9,15 @@ use firedrill_world::{Instant, micros};
 use super::faults::classifier;
 use super::outcome::{head, outcome};
 use crate::analysis::backend::{
-    ChangedFiles, Drill, Ended, Halt, Head, Inspected, Outcome, Play, RunSummary, Shrink, Shrunk, Size,
-    Story, Traced, Trial, Trials,
+    ChangedFiles, Drill, Halt, Head, Inspected, Outcome, Play, RunSummary, Shrink, Shrunk, Size, Story,
+    Traced, Trial, Trials,
 };
 use crate::analysis::explain::{Diagnosis, with_kinder_setting};
 use crate::model::clients::{self, Call, Operation};
 use crate::running::drill::{Branch, Driver, Options, Unplayed, Unseen};
 use crate::running::inspect::{Evidence, Look};
 
-use crate::analysis::shrink::{ShrinkLimits, Task, Wanted, anchor, search, tie_before_shrinking};
+use crate::analysis::shrink::{ShrinkLimits, Task, search};
 use crate::analysis::why::{Event, EventKind, Needs, Replay, Run, Why};
 use crate::model::record::Record;
 use crate::model::record::legend::Legend;
@@ -94,6 +94,10 @@ impl<S: Driver> Drill for Loaded<S> {
         Some(Arc::new(Self::new(self.pool.clone(), fewer)))
     }
 
+    fn hurried(&self) -> Option<Arc<dyn Drill>> {
+        Some(Arc::new(Self::new(self.pool.clone(), self.scenario.hurried()?)))
+    }
+
     fn finding(&self) -> String {
         self.scenario.to_finding("")
     }
@@ -134,32 +138,9 @@ impl<S: Driver> Drill for Loaded<S> {
         let mut progress = |runs, least: &DrillSpec| {
             (shrink.progress)(runs, Size { steps: least.steps.len(), hosts: least.hosts.len() })
         };
-        let task = Task { known: None, options, limits, stop: shrink.stop, abort: shrink.abort };
-
-        let own = DrillSpec::clone(&self.scenario).with_seed(shrink.seed.unwrap_or(self.scenario.seed));
-        let tied = shrink.anchor_until.and_then(|_| tie_before_shrinking(&self.pool, &own, shrink.stop));
-        let Some(mut shrunk) =
-            search(&self.pool, tied.as_ref().unwrap_or(&self.scenario), &task, &mut progress)?
-        else {
-            return Ok(None);
-        };
-        let ended = match (shrunk.finished, shrink.stop.is_due()) {
-            (true, _) => Ended::Minimal,
-            (false, true) => Ended::Stopped,
-            (false, false) => Ended::RunsMax,
-        };
-
-        let anchored =
-            shrink.anchor_until.and_then(|stop| anchor(&self.pool, &shrunk.scenario, &self.scenario, stop));
-        if let Some(anchored) = anchored {
-            let record = self.pool.play(&RunRequest::new(anchored.clone()), shrink.abort)?;
-            if Wanted::of(&shrunk.scenario, &shrunk.record)
-                .is_some_and(|wanted| wanted.is_like(&anchored, &record))
-            {
-                shrunk.scenario = anchored;
-                shrunk.record = record;
-            }
-        }
+        let Shrink { stop, anchor_until, abort, .. } = shrink;
+        let task = Task { known: None, options, limits, stop, anchor_until, abort };
+        let Some(shrunk) = search(&self.pool, &self.scenario, &task, &mut progress)? else { return Ok(None) };
 
         let about = format!("Shrunk from {}.", shrink.origin);
         let small = DrillSpec { name: shrink.name.to_owned(), about, ..shrunk.scenario };
@@ -173,7 +154,7 @@ impl<S: Driver> Drill for Loaded<S> {
 
         let text = small.to_finding(&comment);
         let drill = Arc::new(Self::new(self.pool.clone(), small));
-        Ok(Some(Shrunk { drill, text, flags: String::new(), runs: shrunk.runs, ended }))
+        Ok(Some(Shrunk { drill, text, flags: String::new(), runs: shrunk.runs, ended: shrunk.ended }))
     }
 
     fn changed_files(&self, play: &Play) -> Option<ChangedFiles> {
@@ -239,7 +220,7 @@ impl<S: Driver> Traced for Seen<S> {
     fn page(&self, summary: &RunSummary, why: Option<Why>) -> String {
         let (scenario, run) = (&*self.drill.scenario, &self.run);
         let why = why.map(|why| story::explanation::<S>(scenario, run, why));
-        let cause = Diagnosis::of(&self.drill.pool, scenario, run, &Stop::on_interrupt());
+        let cause = Diagnosis::of(&self.drill.pool, scenario, run, false, &Stop::on_interrupt());
         let story = cause.as_ref().map(|cause| cause.story(run)).unwrap_or_default();
         let programs = cause
             .as_ref()

@@ -1,5 +1,6 @@
 //! A scenario that a back end has read: it can be played, explained and shrunk.
 
+use std::collections::BTreeMap;
 use std::fmt;
 use std::io::Write;
 use std::ops::RangeInclusive;
@@ -10,6 +11,7 @@ use serde_json::{Map, Value};
 use super::halt::{ChangedFiles, Halt};
 use super::outcome::Outcome;
 use super::trial::Trial;
+use crate::analysis::shrink::Ended;
 use crate::model::file::SourceFile;
 use crate::model::scenario::{Demands, FaultSet, StepIx, Variant};
 use crate::model::text::say::counted;
@@ -49,6 +51,11 @@ pub trait Drill: Send + Sync {
 
     /// The same drill without the steps at these positions, if its back end can remove them.
     fn without_steps(&self, _steps: &[usize]) -> Option<Arc<dyn Drill>> {
+        None
+    }
+
+    /// The same drill, which fails as soon as its system is suspected to be stuck. `None` if it has no long wait.
+    fn hurried(&self) -> Option<Arc<dyn Drill>> {
         None
     }
 
@@ -169,6 +176,8 @@ pub struct Play {
     pub may_reuse: bool,
     /// Whether the two runs of a comparison may be played at once.
     pub has_two_jobs: bool,
+    /// Whether the story is for a finding that a campaign is about to save.
+    pub is_for_finding: bool,
     /// What the story is to tell.
     pub focus: Option<Focus>,
     /// Ends the run.
@@ -187,6 +196,8 @@ pub struct Story {
     pub more: Option<More>,
     /// The digest of a second, independent run, if the story took one.
     pub second_digest: Option<u64>,
+    /// For a finding, the files of the real machine that the second run has read, with their hashes.
+    pub files: BTreeMap<String, String>,
 }
 
 /// It hands over its text piece by piece, and returns its fields.
@@ -228,17 +239,6 @@ pub struct Shrunk {
     pub runs: u64,
     /// Why the search ended.
     pub ended: Ended,
-}
-
-/// Why the search ended.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Ended {
-    /// Nothing smaller that was tried fails.
-    Minimal,
-    /// It had its runs, or its inputs.
-    RunsMax,
-    /// It was asked to stop.
-    Stopped,
 }
 
 /// How large a drill is.

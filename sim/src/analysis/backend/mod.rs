@@ -13,11 +13,12 @@ mod source;
 mod traced;
 mod trial;
 
-pub use self::drill::{Drill, Ended, Focus, Head, Inspected, Play, Shrink, Shrunk, Size, Story, Trials};
+pub use self::drill::{Drill, Focus, Head, Inspected, Play, Shrink, Shrunk, Size, Story, Trials};
 pub use self::halt::{ChangedFiles, Halt};
 pub use self::outcome::{Outcome, Recording, StepText, Wording};
 pub use self::source::{Settings, Source, names_program};
 pub use self::traced::{RunSummary, Traced};
 pub use self::trial::Trial;
 pub(crate) use self::trial::TrialResult;
+pub use super::shrink::Ended;
 pub use crate::adapters::interface::{Backend, Call, Listing, Repertoire, Request, Starter, Template, Topic};

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::failed::{Failed, Found};
 use super::finding::place;
-use super::generator::{Generator, Prober};
+use super::generator::{Generator, Prober, Wait};
 use super::report::Report;
 use super::tested::Tested;
 use crate::analysis::shrink::Symptoms;
@@ -70,39 +70,23 @@ impl Causes<'_> {
         groups
     }
 
-    /// Leaves out one class of faults after the other, as long as the drill fails alike.
+    /// The faults that a seed needs. `None` if it does not fail again.
     fn reduce(&self, seed: u64, probe: &mut Prober<'_>, stop: &Stop) -> Option<Suspect> {
         let place = place(self.report, seed);
-        let is_alike = |tested: &Tested| {
-            tested.failure.as_ref() == Some(&self.failed.failure)
-                && tested.identity == self.failed.identity
-                && tested.void.is_none()
-        };
+        let known = self.known_faults(seed);
+        let whole = probe(place, seed, &known, &[], Wait::Full).filter(|tested| self.is_alike(tested))?;
 
-        let mut left_out = self.known_faults(seed);
+        let wait = Wait::after(&whole);
+        let (mut left_out, mut least) = self.leave_out_faults(&whole, probe, wait);
 
-        // A power loss includes most other faults, so it goes first: if a milder one is enough, that is the cause.
-        let mut classes = Vec::from_iter(self.faults(seed, &left_out).0);
-        classes.order_by_key(|class| class.verb != VerbId::Kill.name());
-
-        let with_class = |faults: &FaultSet, index: usize| {
-            let mut more = faults.clone();
-            more.0.insert(classes[index].clone());
-            more
-        };
-        let guesses = |faults: &FaultSet, from: usize| {
-            Vec::from_iter((from..classes.len()).map(|index| with_class(faults, index)))
-        };
-
-        let mut least = probe(place, seed, &left_out, &guesses(&left_out, 0)).filter(is_alike)?;
-        for index in 0..classes.len() {
-            let more = with_class(&left_out, index);
-            let tested = probe(place, seed, &more, &guesses(&left_out, index + 1)).filter(is_alike);
-            let tested = tested.filter(|tested| tested.is_untriggered == least.is_untriggered);
-            if let Some(tested) = tested.filter(|tested| least.symptoms.recur_in(&tested.symptoms)) {
-                least = tested;
-                left_out = more;
-            }
+        // With fewer faults, a stuck system may be merely slow.
+        if wait == Wait::Short && left_out != known {
+            let confirmed =
+                probe(place, seed, &left_out, &[], Wait::Full).filter(|tested| self.is_alike(tested));
+            (left_out, least) = match confirmed {
+                Some(confirmed) => (left_out, confirmed),
+                None => self.leave_out_faults(&whole, probe, Wait::Full),
+            };
         }
 
         Some(Suspect {
@@ -114,6 +98,50 @@ impl Causes<'_> {
             is_minimal: !stop.is_due(),
             run_takes: least.cost.drill,
         })
+    }
+
+    /// Leaves out one class of faults after the other, as long as the drill fails alike. Returns those classes, and the run without them.
+    fn leave_out_faults(&self, whole: &Tested, probe: &mut Prober<'_>, wait: Wait) -> (FaultSet, Tested) {
+        let seed = whole.seed;
+        let place = place(self.report, seed);
+        let mut left_out = self.known_faults(seed);
+
+        // A power loss includes most other faults, so it goes first: if a milder one is enough, that is the cause.
+        let mut classes = Vec::from_iter(self.faults(seed, &left_out).0);
+        classes.order_by_key(|class| class.verb != VerbId::Kill.name());
+
+        let with_class = |faults: &FaultSet, index: usize| {
+            let mut more = faults.clone();
+            more.0.insert(classes[index].clone());
+            more
+        };
+
+        let mut least = whole.clone();
+        for index in 0..classes.len() {
+            let more = with_class(&left_out, index);
+            let guesses =
+                Vec::from_iter((index + 1..classes.len()).map(|later| with_class(&left_out, later)));
+
+            // The campaign has already played the drill without any fault, and the pool remembers that run.
+            let is_calm = more.0.is_superset(&self.faults(seed, &left_out).0);
+            let tested = probe(place, seed, &more, &guesses, if is_calm { Wait::Full } else { wait });
+
+            if let Some(tested) = tested
+                && self.is_alike(&tested)
+                && tested.is_untriggered == least.is_untriggered
+                && least.symptoms.recur_in(&tested.symptoms)
+            {
+                least = tested;
+                left_out = more;
+            }
+        }
+        (left_out, least)
+    }
+
+    fn is_alike(&self, tested: &Tested) -> bool {
+        tested.failure.as_ref() == Some(&self.failed.failure)
+            && tested.identity == self.failed.identity
+            && tested.void.is_none()
     }
 
     fn known_faults(&self, seed: u64) -> FaultSet {

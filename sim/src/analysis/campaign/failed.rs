@@ -33,7 +33,13 @@ pub struct Failed {
     /// Those whose place a file of the corpus took, and its path.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub files: BTreeMap<u64, String>,
-    /// The first of them looked at closely.
+    /// Further seeds whose stacks seemed to be stuck in this way, and were not waited for. They do not count as failures.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) unconfirmed: Vec<u64>,
+    /// Whether a drill has waited for a recovery in vain.
+    #[serde(skip)]
+    pub(crate) is_stuck: bool,
+    /// The first of the seeds, looked at closely.
     pub found: Option<Found>,
     /// The seeds by the faults that they need. Empty if none was shrunk.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -194,6 +200,8 @@ impl Failed {
             hung: Vec::new(),
             too_busy: Vec::new(),
             files: BTreeMap::new(),
+            unconfirmed: Vec::new(),
+            is_stuck: false,
             found: None,
             causes: Vec::new(),
             unshrunk: Vec::new(),

@@ -1,13 +1,15 @@
 //! Analysis of a failure: its seed is played again, shrunk, and recorded.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::failed::Found;
 use super::generator::Generator;
 use super::report::Report;
 use crate::analysis::artifact::Artifact;
-use crate::analysis::backend::{Drill, Ended, Halt, Outcome, Play, Shrink};
+use crate::analysis::backend::{Drill, Halt, Outcome, Play, Shrink};
 use crate::analysis::replay;
+use crate::analysis::shrink::Ended;
 use crate::model::outcome::Failure;
 use crate::model::record::identity;
 use crate::model::scenario::FaultSet;
@@ -66,7 +68,7 @@ pub fn look(
     let mut draft = Draft::new(generator, report, seed, &FaultSet::default(), name);
 
     draft.shrink(program, stop, None, &Stop::default())?;
-    let artifact = draft.record(&Stop::default())?;
+    let artifact = draft.record(None, &Stop::default())?;
     Ok(RecordedFinding { found: draft.found, artifact })
 }
 
@@ -145,8 +147,19 @@ impl Draft {
     }
 
     /// Plays the drill for its artifact, and takes the facts of that run.
-    pub(crate) fn record(&mut self, stop: &Stop) -> Result<Artifact, Halt> {
-        let outcome = self.drill.play(&Play { record: true, stop: stop.clone(), ..Play::default() })?;
+    ///
+    /// The run begins with a new set-up, which shows that the failure repeats. If another run has shown that, `files` are those that it read.
+    pub(crate) fn record(
+        &mut self,
+        files: Option<BTreeMap<String, String>>,
+        stop: &Stop,
+    ) -> Result<Artifact, Halt> {
+        let play = Play { record: true, may_reuse: files.is_some(), stop: stop.clone(), ..Play::default() };
+        let mut outcome = self.drill.play(&play)?;
+        if let Some(files) = files {
+            outcome.recording.files = files;
+        }
+
         self.set_facts(facts(&outcome));
         self.found.unrecorded = false;
 

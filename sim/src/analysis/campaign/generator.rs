@@ -3,15 +3,16 @@
 use std::ops::Deref;
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
 
 use firedrill_world::HostIx;
 
+use super::hindsight::Hindsight;
 use super::report::Report;
 use super::storage::StorageFaults;
 use super::tested::{Fate, Tested};
 use crate::analysis::backend::{Drill, Halt};
 use crate::analysis::steer::{self, Corpus, Drills, Summary};
+use crate::model::record::NominalCost;
 use crate::model::scenario::{FaultSet, FuzzOptions, VerbId};
 use crate::running::stop::Stop;
 
@@ -35,7 +36,7 @@ pub trait Draws: Drills + Send + Sync {
     }
 
     /// The nominal cost of a run of programs with its set-up. `None` unless a survey has shown that they come up.
-    fn survey_cost(&self) -> Option<Duration> {
+    fn survey_cost(&self) -> Option<NominalCost> {
         None
     }
 
@@ -47,6 +48,11 @@ pub trait Draws: Drills + Send + Sync {
 
     /// A drill without these faults, which a correct system still passes. `None` if no file could say that.
     fn without(&self, drill: &Self::Drill, faults: &FaultSet) -> Option<Self::Drill>;
+
+    /// A drill that fails as soon as its system is suspected to be stuck. `None` if that would save no time.
+    fn hurried(&self, _drill: &Self::Drill) -> Option<Self::Drill> {
+        None
+    }
 
     /// The faults of a drill that its file has not asked for. A failure that needs them is reported, and fails no campaign.
     fn optional_faults(&self, _drill: &Self::Drill) -> Option<FaultSet> {
@@ -82,7 +88,30 @@ pub trait Draws: Drills + Send + Sync {
 }
 
 /// See [`Generator::prober`].
-pub type Prober<'a> = Box<dyn FnMut(u64, u64, &FaultSet, &[FaultSet]) -> Option<Tested> + 'a>;
+pub type Prober<'a> = Box<dyn FnMut(u64, u64, &FaultSet, &[FaultSet], Wait) -> Option<Tested> + 'a>;
+
+/// How long a drill waits for a system that has not recovered.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Wait {
+    /// As long as its file says.
+    Full,
+    /// Until it is [suspected to be stuck](Draws::hurried).
+    Short,
+}
+
+impl Wait {
+    /// For the runs that vary this drill, to learn what its failure needs.
+    pub(super) const fn after(failed: &Tested) -> Self {
+        if failed.is_stuck { Self::Short } else { Self::Full }
+    }
+
+    fn apply<D: Draws>(self, draws: &D, drill: D::Drill) -> D::Drill {
+        match self {
+            Self::Full => drill,
+            Self::Short => draws.hurried(&drill).unwrap_or(drill),
+        }
+    }
+}
 
 /// What ends the drills of a campaign.
 #[derive(Debug, Clone, Default)]
@@ -118,7 +147,13 @@ pub trait Generator: Send + Sync {
     ///
     /// # Errors
     /// Why one could not be played.
-    fn play(&self, batch: &[(u64, u64)], fail_fast: bool, stops: &Stops) -> Result<Vec<Tested>, Halt>;
+    fn play(
+        &self,
+        batch: &[(u64, u64)],
+        fail_fast: bool,
+        hindsight: &Hindsight,
+        stops: &Stops,
+    ) -> Result<Vec<Tested>, Halt>;
 
     /// The drill of a place that has had its turn, and where it runs.
     fn drill(&self, place: u64, seed: u64) -> (Arc<dyn Drill>, &'static str);
@@ -126,11 +161,11 @@ pub trait Generator: Send + Sync {
     /// The same [without](Draws::without) some faults, or as it is if that is not possible.
     fn drill_without(&self, place: u64, seed: u64, faults: &FaultSet) -> (Arc<dyn Drill>, &'static str);
 
-    /// Plays such drills, by place and seed. The last argument has the sets of faults that will probably follow.
+    /// Plays such drills, by place and seed. The slice has the sets of faults that will probably follow.
     fn prober<'a>(&'a self, stop: &'a Stop) -> Prober<'a>;
 
     /// As [`Draws::survey_cost`].
-    fn survey_cost(&self) -> Option<Duration> {
+    fn survey_cost(&self) -> Option<NominalCost> {
         None
     }
 
@@ -195,7 +230,13 @@ where
         self.0.order_round(seeds);
     }
 
-    fn play(&self, batch: &[(u64, u64)], fail_fast: bool, stops: &Stops) -> Result<Vec<Tested>, Halt> {
+    fn play(
+        &self,
+        batch: &[(u64, u64)],
+        fail_fast: bool,
+        hindsight: &Hindsight,
+        stops: &Stops,
+    ) -> Result<Vec<Tested>, Halt> {
         let Self(draws, corpus) = self;
         let turns: Vec<_> = batch.iter().map(|(place, _)| corpus.turn(*place)).collect();
         let drills: Vec<_> = batch.iter().map(|(place, seed)| corpus.drill(draws, *place, *seed)).collect();
@@ -210,8 +251,8 @@ where
             }
 
             let stop = if is_file { &stops.all } else { &stops.finish };
-            let result = test(draws, seed, drill, corpus.is_on(), stop);
-            played.push(match result.map(|tested| with_needed_cell(draws, drill, tested, stop)) {
+            let result = test_with_hindsight(draws, seed, drill, corpus.is_on(), hindsight, stop);
+            played.push(match result.map(|tested| with_needed_cell(draws, drill, tested, hindsight, stop)) {
                 Ok(tested) if fail_fast => tested,
                 Ok(tested) => Tested { storage: storage_cause(draws, drill, &tested, stop), ..tested },
                 Err(Halt::Stopped(_)) => Tested::unjudged(seed, Fate::CutOff),
@@ -244,16 +285,16 @@ where
 
     fn prober<'a>(&'a self, stop: &'a Stop) -> Prober<'a> {
         let mut test = self.0.tester(stop);
-        Box::new(move |place, seed, faults, guesses| {
+        Box::new(move |place, seed, faults, guesses, wait| {
             let whole = self.1.drill(&self.0, place, seed);
-            let without = |faults| self.0.without(&whole, faults);
+            let without = |faults| Some(wait.apply(&self.0, self.0.without(&whole, faults)?));
 
             let drill = without(faults).filter(|_| !stop.is_due())?;
             test(seed, &drill, &mut guesses.iter().filter_map(without)).ok()
         })
     }
 
-    fn survey_cost(&self) -> Option<Duration> {
+    fn survey_cost(&self) -> Option<NominalCost> {
         self.0.survey_cost()
     }
 
@@ -288,6 +329,33 @@ where
     fn save(&self, played: u64, hurry: &Stop) -> Result<(), String> {
         steer::save(&self.1, &self.0, played, &|| hurry.is_due())
     }
+}
+
+/// Tests a drill, but does not wait in full for a system that is stuck as it was in earlier drills.
+fn test_with_hindsight<D: Draws>(
+    draws: &D,
+    seed: u64,
+    drill: &D::Drill,
+    for_corpus: bool,
+    hindsight: &Hindsight,
+    stop: &Stop,
+) -> Result<Tested, Halt> {
+    if hindsight.expects_stuck_drills()
+        && let Some(hurried) = draws.hurried(drill)
+    {
+        let tested = draws.test(seed, &hurried, for_corpus, stop)?;
+        let is_judged = tested.void.is_none() && tested.basis.known.is_none();
+
+        if is_judged && tested.failure.is_none() {
+            return Ok(tested);
+        }
+        if is_judged && hindsight.is_stuck_as_before(&tested.identity) {
+            return Ok(tested.unconfirmed());
+        }
+    }
+
+    // Any other failure may be a slow recovery that the short wait has cut off.
+    test(draws, seed, drill, for_corpus, stop)
 }
 
 /// Tests a drill, and decides the entries of `known` that name faults: a failure is known only if it goes away without those.
@@ -336,7 +404,13 @@ fn test<D: Draws>(
 }
 
 /// Plays a failed drill of a situation again with fewer faults, to find the cell that its failure belongs to.
-fn with_needed_cell<D: Draws>(draws: &D, drill: &D::Drill, mut tested: Tested, stop: &Stop) -> Tested {
+fn with_needed_cell<D: Draws>(
+    draws: &D,
+    drill: &D::Drill,
+    mut tested: Tested,
+    hindsight: &Hindsight,
+    stop: &Stop,
+) -> Tested {
     let has_failed = tested.failure.is_some() && tested.void.is_none();
     let Some(mut attempt) = tested.attempt.clone().filter(|_| has_failed) else { return tested };
 
@@ -353,7 +427,7 @@ fn with_needed_cell<D: Draws>(draws: &D, drill: &D::Drill, mut tested: Tested, s
         FaultSet(all.0.iter().filter(|class| class.verb != VerbId::Kill.name()).cloned().collect());
     let own = if attempt.is_procedure { all.procedures() } else { all.clone() };
 
-    if fails_without(&own) {
+    if !hindsight.is_familiar(&tested.identity) && fails_without(&own) {
         attempt.needed_cell = None;
     } else if attempt.power_loss_cell.is_some()
         && all != all_but_power_loss

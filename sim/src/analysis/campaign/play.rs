@@ -7,14 +7,16 @@ use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::mpsc::{RecvTimeoutError, Sender, channel};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use super::generator::{Generator, Stops};
+use super::hindsight::Hindsight;
 use super::report::Report;
 use super::tested::{Fate, Tested};
 use crate::analysis::backend::Halt;
 use crate::model::ordering::Gather;
+use crate::model::record::NominalCost;
 use crate::model::scenario::FaultSet;
 use crate::model::seeds::{Seeds, Shard};
 use crate::running::stop::{Stop, now};
@@ -93,6 +95,22 @@ pub enum Wish {
     },
 }
 
+/// How a campaign saves time once it has failed.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct Economy {
+    /// It ends once the drills since its first failure have had this nominal cost.
+    pub(crate) after_failure: Option<Duration>,
+    /// Whether expensive drills may rely on [`Hindsight`].
+    pub(crate) uses_hindsight: bool,
+}
+
+/// A campaign whose drills are over.
+pub(crate) struct Played {
+    pub(crate) report: Report,
+    /// The place of the first drill that was played to its end.
+    pub(crate) first_finished: Option<u64>,
+}
+
 /// The work of one thread.
 pub type Job<'a> = Box<dyn FnOnce() + Send + 'a>;
 
@@ -112,6 +130,9 @@ struct Crew<'a> {
     playing: Vec<AtomicU64>,
     /// Drills with one of these faults are skipped.
     avoided: Mutex<FaultSet>,
+    /// `None` if every drill is examined in full.
+    hindsight: Option<Mutex<Hindsight>>,
+    first_finished: OnceLock<u64>,
 }
 
 /// Plays a campaign, and gives its report, which has yet to be [judged](Report::judge).
@@ -129,20 +150,20 @@ pub fn play<'a>(
     spawn: &mut dyn FnMut(Job<'a>),
     watch: &mut dyn FnMut(&Progress<'_>) -> Wish,
 ) -> Result<Report, Halt> {
-    let report = play_limited(generator, plan, None, spawn, watch)?;
-
-    // A report has to equal the one that is read back from its file.
-    Ok(Report { first_finished: None, ..report })
+    play_economically(generator, plan, Economy::default(), spawn, watch).map(|played| played.report)
 }
 
-/// The same, but it ends once the drills since its first failure have had this nominal cost.
-pub(crate) fn play_limited<'a>(
+/// As [`play`].
+pub(crate) fn play_economically<'a>(
     generator: &Arc<dyn Generator + 'a>,
     plan: &Plan,
-    after_failure: Option<Duration>,
+    economy: Economy,
     spawn: &mut dyn FnMut(Job<'a>),
     watch: &mut dyn FnMut(&Progress<'_>) -> Wish,
-) -> Result<Report, Halt> {
+) -> Result<Played, Halt> {
+    let is_expensive = generator.survey_cost().is_some_and(NominalCost::is_expensive);
+    let uses_hindsight = economy.uses_hindsight && is_expensive && has_independent_seeds(&**generator);
+
     let all = plan.stop.within(None);
     let overtime = plan.budget.map(|budget| budget.saturating_add(GRACE.max(budget / 10)));
     let crew = Arc::new(Crew {
@@ -154,8 +175,10 @@ pub(crate) fn play_limited<'a>(
         begun: AtomicU64::new(0),
         playing: (0..plan.jobs.max(1)).map(|_| AtomicU64::new(IDLE)).collect(),
         avoided: Mutex::default(),
+        hindsight: uses_hindsight.then(Mutex::default),
+        first_finished: OnceLock::new(),
     });
-    let gathered = gather(&crew, after_failure, spawn, watch);
+    let gathered = gather(&crew, economy.after_failure, spawn, watch);
     crew.closed.now();
     crew.stops.all.now();
     let mut report = gathered?;
@@ -167,7 +190,12 @@ pub(crate) fn play_limited<'a>(
     for failed in &mut report.failures {
         failed.files = failed.seeds.iter().filter_map(file).gather();
     }
-    Ok(report)
+    Ok(Played { report, first_finished: crew.first_finished.get().copied() })
+}
+
+/// Whether one seed can be skipped or played again. The seeds of a batch cannot, and a corpus waits for exactly one result of every seed.
+fn has_independent_seeds(generator: &dyn Generator) -> bool {
+    generator.batch() == 1 && generator.summary(0).is_none()
 }
 
 fn gather<'a>(
@@ -201,6 +229,7 @@ fn gather<'a>(
         while early.get(&next).is_some_and(|tested| tested.fate == Fate::Judged)
             && let Some(tested) = early.remove(&next)
         {
+            let tested = crew.with_current_hindsight(next, tested)?;
             crew.add(&mut report, next, &tested);
             next += 1;
 
@@ -267,11 +296,37 @@ impl Crew<'_> {
         }
 
         report.add(tested);
-        report.first_finished.get_or_insert(place);
-        // Only single seeds can be skipped, and a corpus waits for the result of every seed.
-        if tested.storage.is_some() && self.generator.batch() == 1 && self.generator.summary(0).is_none() {
+        self.first_finished.get_or_init(|| place);
+        if let Some(hindsight) = &self.hindsight {
+            hindsight.lock().unwrap_or_else(PoisonError::into_inner).learn(tested);
+        }
+        if tested.storage.is_some() && has_independent_seeds(&*self.generator) {
             *self.avoided.lock().unwrap_or_else(PoisonError::into_inner) = report.storage.avoided();
         }
+    }
+
+    fn hindsight(&self) -> Hindsight {
+        let shared = self.hindsight.as_ref();
+        shared.map(|shared| shared.lock().unwrap_or_else(PoisonError::into_inner).clone()).unwrap_or_default()
+    }
+
+    fn play(&self, batch: &[(u64, u64)]) -> Result<Vec<Tested>, Halt> {
+        let hindsight = self.hindsight();
+        let mut played = self.generator.play(batch, self.plan.fail_fast, &hindsight, &self.stops)?;
+
+        played.iter_mut().for_each(|tested| tested.hindsight = hindsight.version());
+        Ok(played)
+    }
+
+    /// Plays a drill again if a failure became familiar while it was under way, so that the report does not depend on the threads.
+    fn with_current_hindsight(&self, place: u64, tested: Tested) -> Result<Tested, Halt> {
+        if tested.hindsight == self.hindsight().version() || self.skips(place, tested.seed) {
+            return Ok(tested);
+        }
+
+        // If the budget has ended meanwhile, the first result stays. It has waited at least as long.
+        let again = self.play(&[(place, tested.seed)])?.pop();
+        Ok(again.filter(|again| again.fate == Fate::Judged).unwrap_or(tested))
     }
 
     fn skips(&self, place: u64, seed: u64) -> bool {
@@ -295,7 +350,7 @@ impl Crew<'_> {
                 if !is_late && self.skips(first, seed) {
                     return Ok(vec![Tested { seed, ..Tested::default() }]);
                 }
-                generator.play(&batch, plan.fail_fast, stops)
+                self.play(&batch)
             }));
             let results_of_batch = played.iter().flatten().flatten();
             // All earlier seeds have been handed out, and no later one will count.

@@ -139,9 +139,6 @@ pub struct Report {
     /// The steps that waited in vain in the drills that are to be saved as examples, by seed.
     #[serde(skip)]
     pub(crate) unfired: BTreeMap<u64, Vec<usize>>,
-    /// The place of the first drill that was played to its end.
-    #[serde(skip)]
-    pub(crate) first_finished: Option<u64>,
 }
 
 const fn is_zero(count: &u64) -> bool {
@@ -260,7 +257,6 @@ impl Report {
             survival: Survival::default(),
             promises: Promises::default(),
             unfired: BTreeMap::new(),
-            first_finished: None,
         }
     }
 
@@ -299,6 +295,7 @@ impl Report {
         } else if let Some(failure) = &tested.failure {
             let failed = self.failed(failure, &tested.identity);
             failed.liveness = tested.liveness;
+            failed.is_stuck |= tested.is_stuck;
             if failed.seeds.first().is_none_or(|first| seed < *first) {
                 failed.first_facts = tested.facts.as_deref().cloned();
             }
@@ -309,6 +306,12 @@ impl Report {
             for goal in self.goals.iter_mut().filter(|(goal, _)| **goal == breaks(&failure.to_string())) {
                 *goal.1 += 1;
             }
+        } else if tested.is_unconfirmed {
+            let confirmed = self.failures.iter_mut().find(|failed| failed.identity == tested.identity);
+            include(
+                &mut confirmed.expect("only a failure of earlier drills is suspected").unconfirmed,
+                &[seed],
+            );
         }
         // A failure ends its drill early, which would make the sound drills look busy.
         let has_failed = tested.failure.is_some() || tested.basis.known.is_some();
@@ -424,6 +427,7 @@ impl Report {
             own.take_in(&failed.seeds, failed.found);
             own.merge_causes(failed.causes);
             include(&mut own.hung, &failed.hung);
+            include(&mut own.unconfirmed, &failed.unconfirmed);
             include(&mut own.too_busy, &failed.too_busy);
             own.files.extend(failed.files);
         }

@@ -137,10 +137,14 @@ enum Doubt {
     NoWitness,
     NoControl,
     SharedVolume,
+    Unconfirmed,
 }
 
 impl Doubt {
     fn of(tested: &Tested) -> Option<Self> {
+        if tested.is_unconfirmed {
+            return Some(Self::Unconfirmed);
+        }
         if tested.failure.is_some() && tested.void.is_none() {
             return Some(Self::OtherFailure);
         }
@@ -192,6 +196,9 @@ impl Doubt {
             Self::NoControl => {
                 "the campaign ended before it had tested whether the checks notice lost data and hangs"
             }
+            Self::Unconfirmed => {
+                "the system seemed stuck as in a finding above, and the drill did not wait any longer; fix that finding first"
+            }
             Self::SharedVolume => {
                 let host = cell.spared_sharer.as_deref().unwrap_or_default();
                 return format!(
@@ -212,6 +219,7 @@ impl Doubt {
                 | Self::NoWitness
                 | Self::NoControl
                 | Self::SharedVolume
+                | Self::Unconfirmed
         )
     }
 }

@@ -75,6 +75,12 @@ pub struct Tested {
     pub(crate) attempt: Option<Attempt>,
     /// The position of the pair of faults that its drill has tried, if both had an effect.
     pub(crate) fault_pair: Option<usize>,
+    /// Whether its stack has not recovered in the longest time that it may take.
+    pub(crate) is_stuck: bool,
+    /// Whether it seemed to have the failure of `identity` after a short wait, and was not waited for any longer.
+    pub(crate) is_unconfirmed: bool,
+    /// The [version](super::Hindsight::version) of the hindsight with which it was played.
+    pub(crate) hindsight: usize,
 }
 
 /// A drill's attempt at one cell of the table of situations.
@@ -169,6 +175,25 @@ impl Coverage {
 impl Tested {
     pub(super) fn unjudged(seed: u64, fate: Fate) -> Self {
         Self { seed, fate, ..Self::default() }
+    }
+
+    /// Withdraws the failure of a drill that has not waited in full, and with it whatever its checks have found.
+    pub(super) fn unconfirmed(self) -> Self {
+        assert!(self.failure.is_some(), "only a failure needs confirmation");
+
+        let Self { seed, venue, identity, events, simulated_us, reach, cost, attempt, .. } = self;
+        Self {
+            seed,
+            venue,
+            identity,
+            events,
+            simulated_us,
+            reach,
+            cost,
+            attempt,
+            is_unconfirmed: true,
+            ..Self::default()
+        }
     }
 
     /// Turns its failure into one that a campaign counts like a known one, and reports with an example.

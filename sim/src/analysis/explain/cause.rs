@@ -1,6 +1,6 @@
 //! What points at the cause of a failure of programs: lost data, dead connections, crashes, waits and unusual lines.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::sink;
 
 use firedrill_world::HostIx;
@@ -56,6 +56,9 @@ pub(crate) struct Diagnosis {
     pub(crate) usual: Option<BTreeSet<String>>,
     #[serde(skip)]
     pub(crate) evidence: Evidence,
+    /// For a finding, the files of the real machine that the run has read, with their hashes.
+    #[serde(skip)]
+    pub(crate) files: BTreeMap<String, String>,
 }
 
 impl Diagnosis {
@@ -64,6 +67,7 @@ impl Diagnosis {
         pool: &Pool<S>,
         scenario: &DrillSpec,
         record: &Record,
+        is_for_finding: bool,
         stop: &Stop,
     ) -> Option<Self> {
         S::isolation()?;
@@ -74,10 +78,13 @@ impl Diagnosis {
         let look = Look { moment: Moment::End, nodes, aim: Aim::Threads, ids, repair: None };
         let streams = (&mut sink() as _, &mut sink() as _);
         let mut evidence = pool.system.inspect(scenario, (record.seed, stop), &look, streams).ok()?;
-        let Some(failed_us) = failed_us(record) else { return Some(Self { evidence, ..Self::default() }) };
+        let files = if is_for_finding { S::files_of_last_run() } else { BTreeMap::new() };
+        let Some(failed_us) = failed_us(record) else {
+            return Some(Self { evidence, files, ..Self::default() });
+        };
         let named = broken.map(|broken| named(broken, history)).unwrap_or_default();
         let operations: Vec<&clients::Entry> = named.iter().map(|place| &history[*place]).collect();
-        let (compared_with, usual) = passing_run(pool, scenario, record, stop).unzip();
+        let (compared_with, usual) = passing_run(pool, scenario, record, is_for_finding, stop).unzip();
         let unusual =
             usual.as_ref().map(|usual| log::unusual(scenario, &record.story, usual, &evidence.probes));
         let mut crashes = std::mem::take(&mut evidence.crashes);
@@ -130,6 +137,7 @@ impl Diagnosis {
             named,
             usual,
             evidence,
+            files,
         })
     }
 
@@ -271,8 +279,9 @@ fn silence(
 }
 
 /// A finding was chosen to fail with most seeds, and its file says with how many.
-pub(crate) fn is_worth_other_seeds(scenario: &DrillSpec, record: &Record) -> bool {
-    scenario.finding.is_none() || !record.cost.is_expensive()
+pub(crate) fn is_worth_other_seeds(scenario: &DrillSpec, record: &Record, is_for_finding: bool) -> bool {
+    let is_finding = scenario.finding.is_some() || is_for_finding;
+    !is_finding || !record.cost.is_expensive()
 }
 
 /// The most similar run that passes, in words, and the shapes of its lines.
@@ -280,12 +289,13 @@ fn passing_run<S: Driver>(
     pool: &Pool<S>,
     scenario: &DrillSpec,
     record: &Record,
+    is_for_finding: bool,
     stop: &Stop,
 ) -> Option<(String, BTreeSet<String>)> {
     let seed = record.seed;
     let steps = scenario.steps.len();
     let seeds = (1..=SEEDS_TRIED)
-        .filter(|_| is_worth_other_seeds(scenario, record))
+        .filter(|_| is_worth_other_seeds(scenario, record, is_for_finding))
         .map(|offset| scenario.neighbour(seed, offset));
     let seeds = seeds.map(|other| (format!("with seed {}", other.seed), other));
     let fewer = (0..steps).rev().take(STEPS_TRIED).filter(|_| steps > 1).map(|step| {

@@ -9,16 +9,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
-use firedrill_world::Instant;
-
 use super::cause::Wanted;
-use super::plainer::{is_valid, shorter_wait};
-use super::tie::{Tie, tie};
+use super::plainer::is_valid;
+use super::tie::{Traces, can_be_tied, has_requests, wait_for};
 use crate::model::ordering::OrderByKey;
 use crate::model::record::{Call, Record};
 use crate::model::scenario::{
-    Breakpoint, CallFilter, DrillSpec, JITTER, Pattern, Start, Step, StepIx, Subject, Target, Trigger,
-    Variant, VerbId, earliest_with_breakpoints, without_steps,
+    Breakpoint, CallFilter, DrillSpec, JITTER, Pattern, Start, Step, Subject, Target, Trigger, Variant,
+    VerbId, earliest_with_breakpoints, without_steps,
 };
 use crate::running::drill::{Driver, Options, recovery};
 use crate::running::fuzz::{Recovery, shape};
@@ -33,16 +31,14 @@ const GAIN_MIN: u64 = 3;
 const ANCHORS_MAX: usize = 12;
 /// A call that a run makes this rarely is counted from the start.
 const RARE_MAX: usize = 4;
-/// With time for fewer runs than this, shrinking needs all of them to remove steps.
-const RUNS_TO_TIE_FIRST: u32 = 30;
 /// How much later than now the event of a step may come.
 const ROOM: Duration = Duration::from_secs(1);
 
-/// A drill that fails as `small` does, and more reliably; `None` if no edit helps. It was shrunk from `original`.
-pub(crate) fn anchor<S: Driver>(
+/// A drill that fails as `small` does, and more reliably; `None` if no edit helps. It stays within `time_limit_max`.
+pub(super) fn anchor<S: Driver>(
     pool: &Pool<S>,
     small: &DrillSpec,
-    original: &DrillSpec,
+    time_limit_max: Duration,
     stop: &Stop,
 ) -> Option<DrillSpec> {
     if small.steps.is_empty() {
@@ -52,15 +48,11 @@ pub(crate) fn anchor<S: Driver>(
         .play(&RunRequest::new(small.clone()).with(Options { trace: true, ..Options::default() }), stop)
         .ok()?;
 
-    // The caller confirms the result with the whole time.
-    let settle_within = shorter_wait::<S>(small, &traced).or(small.settle_within);
-
     let mut search = Search {
-        settle_within,
         runs: Lookahead::new(pool, stop),
         wanted: Wanted::of(small, &traced)?,
         recovery: recovery(&pool.system, small),
-        time_limit_max: original.time_limit,
+        time_limit_max,
         stop,
         best: small.clone(),
         played: BTreeMap::new(),
@@ -104,79 +96,6 @@ pub(crate) fn anchor<S: Driver>(
     (best.to_toml("") != small.to_toml("")).then_some(best)
 }
 
-/// A drill whose faults are tied to their requests, and that fails in the same way. `None` if that is not worth three runs, or passes.
-///
-/// This prepares shrinking. A step that counts calls from a moment hits another call once an earlier step is gone, so it seems to need
-/// all of them, and the load before them. Each later run of the search would pay for that.
-pub(crate) fn tie_before_shrinking<S: Driver>(
-    pool: &Pool<S>,
-    drill: &DrillSpec,
-    stop: &Stop,
-) -> Option<DrillSpec> {
-    if !has_requests(drill) || !drill.steps.iter().any(can_be_tied) {
-        return None;
-    }
-    let first = pool.play(&RunRequest::new(drill.clone()), stop).ok()?;
-    let has_time = stop.time_left().is_none_or(|left| left > first.cost.drill * RUNS_TO_TIE_FIRST);
-    let wanted = Wanted::of(drill, &first).filter(|_| first.cost.is_expensive() && has_time)?;
-
-    let traces = Traces::of(pool, drill, stop)?;
-    let mut tied = drill.clone();
-    let mut is_changed = false;
-    for index in (0..drill.steps.len()).filter(|index| can_be_tied(&drill.steps[*index])) {
-        is_changed |= traces.tie_step(&mut tied, index);
-    }
-    if !is_changed || !is_valid(&tied, &pool.system.own_dialect()) {
-        return None;
-    }
-
-    let record = pool.play(&RunRequest::new(tied.clone()), stop).ok()?;
-    wanted.is_by_its_cause(&tied, &record).then_some(tied)
-}
-
-/// Whether one built-in client sends all requests, so that each call has at most one request in flight.
-fn has_requests(drill: &DrillSpec) -> bool {
-    drill.stack.as_ref().is_some_and(|stack| !stack.built_in.is_empty() && stack.has_one_client())
-}
-
-fn can_be_tied(step: &Step<Trigger>) -> bool {
-    let is_repair =
-        step.action.args.targets().any(|target| *target == Target::DOWN) || step.action.is_plain_restart();
-    let is_tied = Breakpoint::of_step(step).is_some_and(|point| point.filter.during.is_some());
-    !is_repair && !is_tied && !matches!(step.start, Start::AfterStep(..))
-}
-
-/// The calls of a drill, with its steps and without them.
-struct Traces {
-    faulty: Record,
-    calm: Record,
-}
-
-impl Traces {
-    fn of<S: Driver>(pool: &Pool<S>, drill: &DrillSpec, stop: &Stop) -> Option<Self> {
-        let trace = |drill| {
-            let request = RunRequest::new(drill).with(Options { trace: true, ..Options::default() });
-            pool.play(&request, stop).ok()
-        };
-        Some(Self { faulty: trace(drill.clone())?, calm: trace(without_steps(drill, |_| false))? })
-    }
-
-    /// Ties a step to the request that it struck. Returns whether there was one.
-    fn tie_step(&self, drill: &mut DrillSpec, index: usize) -> bool {
-        let Some(firing) = self.faulty.firings.iter().find(|firing| firing.step == StepIx(index)) else {
-            return false;
-        };
-        let found = tie(&drill.steps[index], firing.at.as_micros(), &self.faulty.calls, &self.calm.calls);
-        let Some(Tie { breakpoint, delay }) = found else { return false };
-
-        // The later steps keep their distance from the moment at which this one has fired.
-        drill.steps[index].start = Start::At(firing.at.since(Instant::ZERO));
-        wait_for(drill, index, Trigger::Breakpoint(breakpoint.clone()));
-        drill.steps[index].start = Start::AfterEvent(Trigger::Breakpoint(breakpoint), delay);
-        true
-    }
-}
-
 /// How many samples have to fail with an edit.
 #[derive(Clone, Copy)]
 enum Needed {
@@ -194,8 +113,6 @@ struct Search<'a, S> {
     wanted: Wanted,
     recovery: Recovery,
     time_limit_max: Duration,
-    /// How long a sample may take to recover.
-    settle_within: Option<Duration>,
     stop: &'a Stop,
     /// It has yet to be [finished](Self::finished).
     best: DrillSpec,
@@ -384,9 +301,8 @@ impl<S: Driver> Search<'_, S> {
         let later = later.filter(|drill| {
             is_valid(drill, &self.recovery.dialect) && !self.played.contains_key(&drill.to_toml(""))
         });
-        let hurried = |drill| RunRequest::new(DrillSpec { settle_within: self.settle_within, ..drill });
-        let request = hurried(drill.clone());
-        let record = self.runs.play(&request, &mut later.map(hurried));
+        let request = RunRequest::new(drill.clone());
+        let record = self.runs.play(&request, &mut later.map(RunRequest::new));
 
         let fails = record.is_ok_and(|record| self.wanted.is_like(&request.scenario, &record));
         self.played.insert(text, fails);
@@ -432,19 +348,6 @@ fn with_outages_as_one_step(drill: &DrillSpec) -> DrillSpec {
         }
     }
     without_steps(&merged, |index| !gone.contains(&index))
-}
-
-/// Has a step wait for a trigger. The timed steps after it keep their distance.
-fn wait_for(drill: &mut DrillSpec, index: usize, trigger: Trigger) {
-    let moments = earliest_with_breakpoints(&drill.steps);
-    drill.steps[index].start = Start::AfterEvent(trigger, Duration::ZERO);
-
-    for later in index + 1..drill.steps.len() {
-        if let Start::At(at) = drill.steps[later].start {
-            drill.steps[later].start =
-                Start::AfterStep(StepIx(later - 1), at.saturating_sub(moments[later - 1]));
-        }
-    }
 }
 
 /// A breakpoint for each kind of call that came shortly before a step.

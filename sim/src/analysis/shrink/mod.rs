@@ -18,11 +18,11 @@ mod reduce;
 #[doc(hidden)]
 pub mod script;
 mod search;
+mod shortcut;
 mod tie;
 mod tree;
 pub mod values;
 
-pub(crate) use self::anchor::{anchor, tie_before_shrinking};
 pub(crate) use self::cause::{Symptoms, Wanted, has_failure, missed_subjects, symptoms};
 pub use self::search::{Search, minimize};
 pub use self::tree::{Edit, Part, Shape, Stage, Tree};
@@ -30,6 +30,7 @@ pub use crate::frontend::library::{ShrunkDrill, is_same_failure, missed_expectat
 use std::cell::Cell;
 use std::time::Duration;
 
+use self::anchor::anchor;
 use self::reduce::Reducer;
 #[expect(deprecated, reason = "released items keep their paths")]
 pub use crate::frontend::compat::functions::{Shrunk, fails_alike, missed, shrink};
@@ -57,6 +58,18 @@ impl Default for ShrinkLimits {
     }
 }
 
+/// Why a search ended.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Ended {
+    /// Nothing smaller that was tried fails.
+    Minimal,
+    /// It had its runs, or its inputs.
+    RunsMax,
+    /// It was asked to stop.
+    Stopped,
+}
+
 /// What a search looks for, and for how long.
 pub(crate) struct Task<'a> {
     /// The failure, unless any will do.
@@ -65,6 +78,8 @@ pub(crate) struct Task<'a> {
     pub(crate) limits: ShrinkLimits,
     /// Ends the search.
     pub(crate) stop: &'a Stop,
+    /// If the result is to be a finding: until when its steps may be anchored to events.
+    pub(crate) anchor_until: Option<&'a Stop>,
     /// Also ends the run that confirms its result.
     pub(crate) abort: &'a Stop,
 }
@@ -74,83 +89,163 @@ pub(crate) struct Smallest {
     pub(crate) scenario: DrillSpec,
     pub(crate) record: Record,
     pub(crate) runs: u64,
-    pub(crate) finished: bool,
+    pub(crate) ended: Ended,
 }
 
 /// As [`shrink_drill`]. `progress` is told the runs and the smallest drill so far.
 pub(crate) fn search<S: Driver>(
     pool: &Pool<S>,
     scenario: &DrillSpec,
-    &Task { known, options, limits, stop, abort }: &Task<'_>,
+    task: &Task<'_>,
     progress: &mut dyn FnMut(u64, &DrillSpec),
 ) -> Result<Option<Smallest>, Unplayed> {
-    let seed = options.seed.unwrap_or(scenario.seed);
-    let least = DrillSpec { seed, campaign: None, ..scenario.clone() };
-    let options = Options { seed: None, story: false, trace: false, ..options };
-    let request = |drill: &DrillSpec| RunRequest::new(drill.clone()).with(options);
-    let mut first = pool.play(&request(&least), &known.map_or(stop.clone(), |_| Stop::default()))?;
+    let seed = task.options.seed.unwrap_or(scenario.seed);
+    let original = DrillSpec { seed, campaign: None, ..scenario.clone() };
+    let options = Options { seed: None, story: false, trace: false, ..task.options };
+
+    let first_stop = if task.known.is_some() { Stop::default() } else { task.stop.clone() };
+    let mut first = pool.play(&RunRequest::new(original.clone()).with(options), &first_stop)?;
     if let Some(void) = first.void.take() {
         return Err(Unplayed::Invalid(void));
     }
-    let Some(wanted) =
-        Wanted::of(&least, &first).filter(|wanted| known.is_none_or(|known| *known == wanted.failure))
-    else {
-        return Ok(None);
-    };
-    let runs = Cell::new(1);
-    let play_until = |scenario: &DrillSpec, trace, stop: &Stop| {
-        runs.set(runs.get() + 1);
-        // What cannot be played shows nothing.
-        let record = pool.play(&request(scenario).with(Options { trace, ..options }), stop).ok()?;
-        wanted.is(scenario, &record).then_some(record)
-    };
-    let play = |scenario: &DrillSpec| play_until(scenario, false, stop);
-    // Anchoring needs the calls of this run next.
-    let confirm =
-        |scenario: &DrillSpec| play_until(scenario, known.is_none() && S::isolation().is_some(), abort);
-    let keep_nodes = limits.keep_nodes || S::HAS_FIXED_HOSTS || scenario.is_stack();
 
-    let reducer = Reducer::new(pool, &least, &first, &wanted, options, stop);
-    let mut reduce = |drill: DrillSpec| {
-        let reduced = reducer.reduce(drill, keep_nodes, limits.runs_max, &mut |more, least| {
-            progress(runs.get() + more, least)
+    let is_asked_for = |wanted: &Wanted| task.known.is_none_or(|known| *known == wanted.failure);
+    let Some(wanted) = Wanted::of(&original, &first).filter(is_asked_for) else { return Ok(None) };
+
+    let shrinking = Shrinking { pool, task, original, first, wanted, options, runs: Cell::new(1) };
+    let smallest =
+        shrinking.with_short_waits(progress).unwrap_or_else(|| shrinking.with_full_waits(progress));
+    Ok(Some(smallest))
+}
+
+/// One search, from its first run on.
+struct Shrinking<'a, S> {
+    pool: &'a Pool<S>,
+    task: &'a Task<'a>,
+    original: DrillSpec,
+    /// The run of the original.
+    first: Record,
+    wanted: Wanted,
+    options: Options,
+    runs: Cell<u64>,
+}
+
+impl<S: Driver> Shrinking<'_, S> {
+    /// For a system that is stuck: searches with drills that give up early, and gives only the result the whole time.
+    ///
+    /// `None` if the failure is no long wait, or if the result only recovers slowly.
+    fn with_short_waits(&self, progress: &mut dyn FnMut(u64, &DrillSpec)) -> Option<Smallest> {
+        let waits = plainer::shorter_wait::<S>(&self.original, &self.first)?;
+        let hurried = plainer::hurried(&self.original, waits);
+        self.play(&hurried, self.with_calls(), self.task.stop)?;
+
+        let small = self.reduce(hurried, self.with_calls(), progress)?;
+        let anchored = self.anchor(&small.scenario);
+
+        anchored.into_iter().chain([small.scenario]).find_map(|drill| {
+            let scenario = DrillSpec { settle_within: self.original.settle_within, ..drill };
+            let record = self.play(&scenario, self.for_finding(), self.task.abort)?;
+            Some(Smallest { scenario, record, runs: self.runs.get(), ended: small.ended })
+        })
+    }
+
+    fn with_full_waits(&self, progress: &mut dyn FnMut(u64, &DrillSpec)) -> Smallest {
+        // The original stays if the result does not repeat.
+        let small = self.reduce(self.original.clone(), self.for_finding(), progress).unwrap_or_else(|| {
+            let ended = self.unfinished();
+            Smallest {
+                scenario: self.original.clone(),
+                record: self.first.clone(),
+                runs: self.runs.get(),
+                ended,
+            }
         });
-        runs.set(runs.get() + reduced.runs);
-        (reduced.drill, reduced.is_finished)
-    };
 
-    // Only the result of the search is given the whole time.
-    let waits = plainer::shorter_wait::<S>(&least, &first);
-    let hurried = waits.map(|waits| plainer::hurried(&least, waits)).and_then(|hurried| {
-        play(&hurried)?;
-        let (small, finished) = reduce(hurried);
-        let small = DrillSpec { settle_within: least.settle_within, ..small };
-        confirm(&small).map(|came| (small, came, finished))
-    });
-    let (mut least, mut record, finished) = hurried.unwrap_or_else(|| {
-        let (small, finished) = reduce(least.clone());
-        match confirm(&small) {
-            Some(came) => (small, came, finished),
-            // It does not repeat.
-            None => (least, first.clone(), false),
-        }
-    });
+        let Some(anchored) = self.anchor(&small.scenario) else { return small };
+        let request = RunRequest::new(anchored.clone()).with(self.for_finding());
+        let Ok(record) = self.pool.play(&request, self.task.abort) else { return small };
 
-    // A search that ends early can leave steps that wait in vain, and those would make the finding stale once its bug is fixed.
-    if !finished && !record.unfired.is_empty() && wanted.failure != Failure::StepNeverFired {
-        let fired = without_steps(&least, |step| !record.unfired.contains(&step));
-        let fired = recovery(&pool.system, scenario).complete(&fired);
-        if plainer::is_valid(&fired, &pool.system.own_dialect())
-            && let Some(came) = confirm(&fired)
+        let wanted = Wanted::of(&small.scenario, &small.record);
+        let fails_alike = wanted.is_some_and(|wanted| wanted.is_like(&anchored, &record));
+        if fails_alike { Smallest { scenario: anchored, record, ..small } } else { small }
+    }
+
+    /// The smallest drill that fails as `start` does, with a run that has these `options`. `None` if that run does not fail.
+    fn reduce(
+        &self,
+        start: DrillSpec,
+        options: Options,
+        progress: &mut dyn FnMut(u64, &DrillSpec),
+    ) -> Option<Smallest> {
+        let Task { limits, stop, abort, anchor_until, .. } = *self.task;
+        let keep_nodes = limits.keep_nodes || S::HAS_FIXED_HOSTS || start.is_stack();
+
+        let reducer = Reducer::new(self.pool, &self.original, &self.first, &self.wanted, self.options, stop)
+            .rewriting_steps(anchor_until.is_some());
+        let mut tell = |more, least: &DrillSpec| progress(self.runs.get() + more, least);
+        let reduced = reducer.reduce(start, keep_nodes, limits.runs_max, &mut tell);
+        self.runs.update(|runs| runs + reduced.runs);
+
+        let ended = if reduced.is_finished { Ended::Minimal } else { self.unfinished() };
+        let mut least = reduced.drill;
+        let mut record = self.play(&least, options, abort)?;
+
+        // A search that ends early can leave steps that wait in vain, and those would make the finding stale once its bug is fixed.
+        if !reduced.is_finished
+            && !record.unfired.is_empty()
+            && self.wanted.failure != Failure::StepNeverFired
         {
-            (least, record) = (fired, came);
+            let fired = without_steps(&least, |step| !record.unfired.contains(&step));
+            let fired = recovery(&self.pool.system, &self.original).complete(&fired);
+            if plainer::is_valid(&fired, &self.pool.system.own_dialect())
+                && let Some(its_record) = self.play(&fired, options, abort)
+            {
+                (least, record) = (fired, its_record);
+            }
         }
+
+        // A test brings its own clients, so most have no use for a smaller [clients].
+        if S::HAS_FIXED_HOSTS {
+            let plain = DrillSpec { clients: self.original.clients, ..least.clone() };
+            if let Some(its_record) = self.play(&plain, options, stop) {
+                (least, record) = (plain, its_record);
+            }
+        }
+        Some(Smallest { scenario: least, record, runs: self.runs.get(), ended })
     }
 
-    // A test brings its own clients, so most have no use for a smaller [clients].
-    if S::HAS_FIXED_HOSTS {
-        let plain = DrillSpec { clients: scenario.clients, ..least.clone() };
-        (least, record) = play(&plain).map_or((least, record), |came| (plain, came));
+    fn anchor(&self, small: &DrillSpec) -> Option<DrillSpec> {
+        anchor(self.pool, small, self.original.time_limit, self.task.anchor_until?)
     }
-    Ok(Some(Smallest { scenario: least, record, runs: runs.get(), finished }))
+
+    /// Why a search has ended that has candidates left.
+    fn unfinished(&self) -> Ended {
+        if self.task.stop.is_due() { Ended::Stopped } else { Ended::RunsMax }
+    }
+
+    /// The record of a drill, if it has the wanted failure. What cannot be played shows nothing.
+    fn play(&self, drill: &DrillSpec, options: Options, stop: &Stop) -> Option<Record> {
+        self.runs.update(|runs| runs + 1);
+        let record = self.pool.play(&RunRequest::new(drill.clone()).with(options), stop).ok()?;
+        self.wanted.is(drill, &record).then_some(record)
+    }
+
+    /// Whether a finding of programs is being made. The pool remembers their runs, so later stages need not repeat one that has their details.
+    fn keeps_details(&self) -> bool {
+        self.task.anchor_until.is_some() && S::isolation().is_some()
+    }
+
+    /// The options of a run whose calls are needed to tie and anchor its steps.
+    fn with_calls(&self) -> Options {
+        Options { trace: self.keeps_details(), ..self.options }
+    }
+
+    /// The options of a run that may become the artifact and the story of a finding.
+    fn for_finding(&self) -> Options {
+        if self.keeps_details() {
+            Options { story: true, trace: true, marks: true, ..self.options }
+        } else {
+            self.options
+        }
+    }
 }

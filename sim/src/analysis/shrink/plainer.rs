@@ -49,9 +49,7 @@ pub(super) fn tree(
         scenario.hosts.iter().map(|host| host.name.clone()).collect()
     };
     let kept = keep_nodes.then(|| names(&scenario));
-    // A finding has to pass once its defect is fixed, and a check that had no time to run is no pass.
-    let periods = scenario.stack.iter().flat_map(|stack| &stack.checks).filter_map(|check| check.every);
-    let shortest = (periods.max().unwrap_or_default() * 2).min(scenario.time_limit);
+    let shortest = shortest_time_limit(&scenario);
     let permanent = permanent_faults(&scenario.steps, scenario.hosts.len());
     // Whatever the reader would not take is none.
     let settle = move |candidate: DrillSpec| {
@@ -76,6 +74,12 @@ pub(super) fn tree(
     Tree::new(scenario, Shape { stage: Box::new(stage), settle: Box::new(settle), fingerprint })
 }
 
+/// A finding has to pass once its defect is fixed, and a periodic check that had no time to run is no pass.
+pub(super) fn shortest_time_limit(scenario: &DrillSpec) -> Duration {
+    let periods = scenario.stack.iter().flat_map(|stack| &stack.checks).filter_map(|check| check.every);
+    (periods.max().unwrap_or_default() * 2).min(scenario.time_limit)
+}
+
 /// Whether the reader accepts it.
 pub(super) fn is_valid(drill: &DrillSpec, dialect: &Dialect) -> bool {
     let no_includes = |_: &Path| Err(std::io::ErrorKind::NotFound.into());
@@ -89,8 +93,7 @@ pub(super) fn shorter_wait<S: Driver>(scenario: &DrillSpec, record: &Record) -> 
         return Some(Duration::from_micros(record.recovers_within_us) / 20);
     }
 
-    let limit = scenario.slow_recovery_limit()?;
-    (record.end.since(record.drill_end?) >= limit).then_some(limit / 10)
+    if record.is_stuck(scenario) { scenario.suspected_after() } else { None }
 }
 
 /// A drill that ends with its last step, and then has this long to recover.

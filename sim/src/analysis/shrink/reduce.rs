@@ -6,6 +6,8 @@ use std::time::Duration;
 use super::cause::Wanted;
 use super::plainer;
 use super::search::Search;
+use super::shortcut::{can_move_strikes, single_strikes};
+use super::tie::{Traces, has_requests};
 use crate::model::outcome::Failure;
 use crate::model::record::Record;
 use crate::model::scenario::{DrillSpec, without_steps};
@@ -33,6 +35,8 @@ pub(super) struct Reducer<'a, S> {
     recovery: Recovery,
     keeps_recovery: bool,
     patience: Option<Duration>,
+    /// Whether steps may wait for other calls than those that the original names.
+    may_rewrite_steps: bool,
 }
 
 /// The result of [`Reducer::reduce`].
@@ -67,7 +71,12 @@ impl<'a, S: Driver> Reducer<'a, S> {
             keeps_recovery: !recovery.is_missing_from(original) && wanted.failure != Failure::StepNeverFired,
             recovery,
             patience: S::isolation().and(patience(first)),
+            may_rewrite_steps: false,
         }
+    }
+
+    pub(super) fn rewriting_steps(self, may_rewrite_steps: bool) -> Self {
+        Self { may_rewrite_steps, ..self }
     }
 
     /// Tries at most `candidates_max` smaller drills. `progress` is told the runs and the smallest drill so far.
@@ -88,6 +97,11 @@ impl<'a, S: Driver> Reducer<'a, S> {
             && self.ending(played, &fired, &least, &mut std::iter::once(calm(&fired))) == Ending::FailsAlike
         {
             least = fired;
+        }
+
+        if let Some(guess) = self.shortcut(played, &least) {
+            least = guess;
+            progress(played.endings.len() as u64, &least);
         }
 
         let slow = S::isolation().map(|_| plainer::SlowRun {
@@ -137,6 +151,35 @@ impl<'a, S: Driver> Reducer<'a, S> {
             runs: played.endings.len() as u64,
             is_finished: !has_candidate,
         }
+    }
+
+    /// A drill that fails alike and is much easier to shrink, if runs are expensive and a few guesses find one.
+    fn shortcut(&self, played: &mut Candidates<'_, S>, drill: &DrillSpec) -> Option<DrillSpec> {
+        if !self.may_rewrite_steps || !self.first.cost.is_expensive() || drill.steps.is_empty() {
+            return None;
+        }
+        let can_move = can_move_strikes(drill);
+        if !can_move && !has_requests(drill) {
+            return None;
+        }
+
+        let traces = Traces::of(self.pool, drill, &self.stop)?;
+        let is_valid = |guess: &DrillSpec| plainer::is_valid(&self.completed(guess), &self.recovery.dialect);
+
+        let mut singles = if can_move { single_strikes(drill, &traces) } else { Vec::new() };
+        singles.retain(is_valid);
+        for (index, single) in singles.iter().enumerate() {
+            let later = &mut singles[index + 1..].iter().cloned();
+            // A check may fail merely because so short a drill has too little work.
+            if self.ending(played, single, drill, later) == Ending::FailsAlike
+                && self.ending(played, &calm(single), single, &mut std::iter::empty()) == Ending::Passes
+            {
+                return Some(single.clone());
+            }
+        }
+
+        let tied = traces.tie_all(drill).filter(is_valid)?;
+        (self.ending(played, &tied, drill, &mut std::iter::empty()) == Ending::FailsAlike).then_some(tied)
     }
 
     /// `guesses` are the candidates that will probably follow.

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::called::name;
 use super::text;
 use crate::analysis::backend::{Halt, Outcome, Play};
-use crate::analysis::campaign::{Generator, Plan, Report};
+use crate::analysis::campaign::{Generator, Plan};
 use crate::analysis::replay::{self, Comparison};
 use crate::model::record::Record;
 use crate::model::scenario::stack::SETUP;
@@ -29,10 +29,10 @@ pub(super) fn check_before(generator: &dyn Generator, plan: &Plan) -> Result<Opt
 pub(super) fn check_after(
     generator: &dyn Generator,
     plan: &Plan,
-    report: &Report,
+    first_finished: Option<u64>,
 ) -> Result<Option<Sample>, Halt> {
     // Without such a drill, the campaign cannot pass.
-    let Some(place) = report.first_finished else { return Ok(Some(Sample::default())) };
+    let Some(place) = first_finished else { return Ok(Some(Sample::default())) };
 
     let play = Play { stop: plan.stop.clone(), may_reuse: true, ..Play::default() };
     match check(generator, plan, place, &play) {

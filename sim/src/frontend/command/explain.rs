@@ -1,5 +1,6 @@
 //! `explain` and `report`: one drill once more, as a story or as a page. Both end as `run` would.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use firedrill_world::micros;
@@ -137,11 +138,18 @@ fn tell(context: &mut Context<'_>, args: &ExplainArgs) -> Result<Exit, Halt> {
     end(context, &played)
 }
 
+/// The story of a finding, and what its run from a new set-up has shown.
+pub(super) struct Explanation {
+    pub(super) text: String,
+    /// The files of the real machine that the run has read, with their hashes.
+    pub(super) files: BTreeMap<String, String>,
+}
+
 /// The story of a finding, for a file. It leaves out which steps the failure needs, as shrinking has shown that.
 ///
 /// `None` if `stop` is due first, or if the run does not repeat.
-pub(super) fn explanation(backend: &dyn Backend, drill: &dyn Drill, stop: &Stop) -> Option<String> {
-    let how = Play { story: true, stop: stop.clone(), ..Play::default() };
+pub(super) fn explanation(backend: &dyn Backend, drill: &dyn Drill, stop: &Stop) -> Option<Explanation> {
+    let how = Play { story: true, is_for_finding: true, stop: stop.clone(), ..Play::default() };
     let (outcome, story) = drill.explain(&how).ok()?;
     if stop.is_due() || story.second_digest != Some(outcome.record.digest) {
         return None;
@@ -151,7 +159,7 @@ pub(super) fn explanation(backend: &dyn Backend, drill: &dyn Drill, stop: &Stop)
     let cells = terminal::cells();
     let reasons = Page { played: &played, detail: Detail::Reasons, cells };
     let text = format!("{}{reasons}{}", text::header(&played, cells), story.text);
-    Some(anstream::adapter::strip_str(&text).to_string())
+    Some(Explanation { text: anstream::adapter::strip_str(&text).to_string(), files: story.files })
 }
 
 /// Runs the drill that the arguments name and writes its page.

@@ -10,11 +10,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::called::{self, is_test};
-use super::explain::explanation;
+use super::explain::{Explanation, explanation};
 use super::folder::Folder;
 use super::text;
 use crate::adapters::interface::Backend;
-use crate::analysis::backend::{Halt, Play};
+use crate::analysis::backend::{Drill, Halt, Play};
 use crate::analysis::campaign::{
     self, CauseGroup, Causes, Draft, Failed, Found, Generator, KeptDrill, PROGRESS, Report, Suspect,
 };
@@ -307,9 +307,19 @@ impl<'a> Findings<'a> {
         let drill = Arc::clone(&draft.drill);
         let unrecorded = draft.found.clone();
 
-        let measure = || campaign::measure(&*drill, &failed.failure, &options, is_foreign, stop);
-        let mut record = || (!self.interrupt.is_due()).then(|| draft.record(&self.interrupt));
-        // The artifact of a program repeats the set-up, which would leave the other jobs idle for seconds.
+        // Only the rate depends on these runs. The failure itself has been confirmed with the whole wait.
+        let measured =
+            if failed.is_stuck { drill.hurried() } else { None }.unwrap_or_else(|| Arc::clone(&drill));
+        let measure = || campaign::measure(&*measured, &failed.failure, &options, is_foreign, stop);
+
+        let mut story = None;
+        let mut record = || {
+            let (text, files) = self.explain(&*drill, stop).map(|it| (it.text, it.files)).unzip();
+            story = text;
+            (!self.interrupt.is_due()).then(|| draft.record(files, &self.interrupt))
+        };
+
+        // The story or the artifact of a program repeats the set-up, which would leave the other jobs idle for seconds.
         let ((table, rate), recorded) = if self.jobs > 1 && drill.inspected().is_some() {
             side_by_side(measure, record)
         } else {
@@ -353,14 +363,20 @@ impl<'a> Findings<'a> {
         let is_recorded = artifact.is_some();
         self.folder.finish(&wanted, &mut found, artifact);
 
-        // Other systems start at once, so `explain` costs their users nothing.
-        let stop = if self.owes_story { &self.interrupt } else { stop };
-        let may_explain = is_recorded && drill.inspected().is_some() && !is_test() && !stop.is_due();
-        if may_explain && let Some(text) = explanation(self.backend, &*drill, stop) {
+        if is_recorded && let Some(text) = story {
             self.owes_story = false;
             found.is_explained = self.folder.write_new(&found.name, "txt", &text);
         }
         Ok(found)
+    }
+
+    /// `None` unless the drill has programs. Other systems start at once, so `explain` costs their users nothing.
+    fn explain(&self, drill: &dyn Drill, stop: &Stop) -> Option<Explanation> {
+        let stop = if self.owes_story { &self.interrupt } else { stop };
+        if drill.inspected().is_none() || is_test() || stop.is_due() {
+            return None;
+        }
+        explanation(self.backend, drill, stop)
     }
 
     fn options(&self, report: &Report) -> FindingOptions {

@@ -20,7 +20,7 @@ use super::warnings::{LiveLines, is_under_test_harness};
 use super::{files, text};
 use crate::adapters::interface::{Backend, Request};
 use crate::analysis::backend::{ChangedFiles, Halt, Source};
-use crate::analysis::campaign::{self, Failed, Generator, Plan, Progress, Report, Wish};
+use crate::analysis::campaign::{self, Economy, Failed, Generator, Plan, Played, Progress, Report, Wish};
 use crate::model::exit::Exit;
 use crate::model::record::identity;
 use crate::model::scenario::stack::SETUP;
@@ -123,13 +123,13 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
     };
 
     let played = checked.and_then(|mut sample| {
-        let cost = sample.as_ref().map(|sample| sample.cost).or(generator.survey_cost());
+        let survey_cost = generator.survey_cost().map(|cost| cost.setup + cost.drill);
+        let cost = sample.as_ref().map(|sample| sample.cost).or(survey_cost);
         let drill_takes = cost.unwrap_or(plan.budget.unwrap_or_default() / 8);
 
-        // The controls and the check take about twice as long as the survey.
-        let reserved =
-            |budget: Duration| if is_deferred { (survey_took * 2).min(budget / 3) } else { Duration::ZERO };
-        plan.budget = plan.budget.map(|budget| budget.saturating_sub(began.elapsed() + reserved(budget)));
+        let overhead = if is_deferred { survey_took } else { Duration::ZERO };
+        plan.budget =
+            plan.budget.map(|budget| time_for_drills(budget, overhead).saturating_sub(began.elapsed()));
 
         let mut findings = Findings::new(
             backend,
@@ -139,7 +139,7 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
             options.jobs(),
             context.stop.clone(),
         );
-        let mut report = progress::phase(phase(DRILLS), || {
+        let Played { mut report, first_finished } = progress::phase(phase(DRILLS), || {
             play(context, backend, &generator, &plan, args, &mut findings)
         })?;
         let mut is_interrupted = context.stop.is_due() && !report.complete;
@@ -179,7 +179,7 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
         let repeated = findings.files_of_repeated_finding().filter(|_| !args.accept);
         if sample.is_none() && repeated.is_none() && !has_hung(&report) {
             let name = phase(DETERMINISM).filter(|_| !context.stop.is_due());
-            sample = progress::phase(name, || determinism::check_after(&*generator, &plan, &report))?;
+            sample = progress::phase(name, || determinism::check_after(&*generator, &plan, first_finished))?;
             is_interrupted |= sample.is_none() && report.failures.is_empty();
         }
         let demand = if is_interrupted { Demand::Interrupted } else { Demand::ItsShards };
@@ -228,6 +228,15 @@ pub(super) fn fuzz(context: &mut Context<'_>, args: &FuzzArgs) -> Result<Exit, H
         Ok(()) => Ok(exit),
         Err(why) => Ok(write!(context.err, "{}", text::error(why)).map(|()| exit.max(Exit::Invalid))?),
     }
+}
+
+/// What a budget leaves for the drills, if the survey has taken this long.
+fn time_for_drills(budget: Duration, survey_took: Duration) -> Duration {
+    // The controls and the determinism check together take about twice as long as the survey.
+    let left = budget.saturating_sub(survey_took * 3);
+
+    // A campaign without drills would use up its budget for nothing.
+    left.max(budget / 2)
 }
 
 /// Adds seeds at the end, as far as the files of a corpus would otherwise keep cells of the table from being tried.
@@ -299,7 +308,7 @@ fn play(
     plan: &Plan,
     args: &FuzzArgs,
     findings: &mut Findings<'_>,
-) -> Result<Report, Halt> {
+) -> Result<Played, Halt> {
     let (quiet, ends) =
         (args.campaign.quiet, args.seeds.is_some() || args.crash_points || !args.campaign.is_open_ended());
     let total = plan.shard.count(plan.seeds);
@@ -345,19 +354,21 @@ fn play(
             None => Wish::GoOn,
         }
     };
-    let played = campaign::play_limited(
+    // Every cause that is to be accepted has to be found.
+    let economy = Economy { after_failure, uses_hindsight: !args.accept };
+    let played = campaign::play_economically(
         generator,
         plan,
-        after_failure,
+        economy,
         &mut |job| drop(std::thread::spawn(job)),
         &mut watch,
     );
     // A campaign that ends at its failure has not been watched since.
-    if let Ok(report) = &played {
+    if let Ok(Played { report, .. }) = &played {
         watch(&Progress { report, running: &[] });
     }
     meter.clear();
-    let mut report = played?;
+    let Played { mut report, first_finished } = played?;
     report.faults = args.faults.iter().cloned().collect();
     report.judge(&backend.terms(&report));
     if !quiet {
@@ -370,7 +381,7 @@ fn play(
             )?;
         }
     }
-    Ok(report)
+    Ok(Played { report, first_finished })
 }
 
 /// Whether the folder for findings can be used: if a file is in its way, it is better to fail now than after an hour

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use super::outcome::Outcome;
-use crate::analysis::shrink::{self, ShrinkLimits, Smallest, Task, search};
+use crate::analysis::shrink::{self, Ended, ShrinkLimits, Smallest, Task, search};
 use crate::frontend::command;
 use crate::model::file::Report;
 use crate::model::outcome::Failure;
@@ -72,13 +72,20 @@ pub fn shrink_drill<S: System>(
     limits: ShrinkLimits,
 ) -> Result<Option<ShrunkDrill>, Report> {
     let stop = Stop::default().within(limits.budget);
-    let task = Task { known: Some(failure), options, limits, stop: &stop, abort: &Stop::default() };
+    let task = Task {
+        known: Some(failure),
+        options,
+        limits,
+        stop: &stop,
+        anchor_until: None,
+        abort: &Stop::default(),
+    };
     match search(&Pool::new(system.clone(), 1), scenario, &task, &mut |_, _| ()) {
-        Ok(smallest) => Ok(smallest.map(|Smallest { scenario, record, runs, finished }| ShrunkDrill {
+        Ok(smallest) => Ok(smallest.map(|Smallest { scenario, record, runs, ended }| ShrunkDrill {
             scenario,
             outcome: record.into(),
             runs,
-            finished,
+            finished: ended == Ended::Minimal,
         })),
         Err(Unplayed::Invalid(report)) => Err(report),
         Err(Unplayed::Stopped(_)) => unreachable!("the first run of a known failure is not stopped"),

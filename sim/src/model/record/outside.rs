@@ -70,16 +70,16 @@ impl LearnedEffect {
     fn text(&self) -> String {
         let Self { service, kind, times, .. } = self;
         let by = match self.tie {
-            Tie::Name => "its name",
-            Tie::Id => "its id",
-            Tie::Time => "its time",
-            Tie::None => return format!("{kind} of {service}: not judged, as it is tied to no write"),
+            Tie::Name => "recognised by a name or job id that the client sent",
+            Tie::Id => "recognised by an id that the client received",
+            Tie::Time => "recognised by coming during that request",
+            Tie::None => return format!("{kind} of {service}: not judged, as no write seems to cause it"),
         };
 
         let write = self.write.as_deref().unwrap_or_default();
         let times = if *times == 1 { "once".to_owned() } else { format!("{times} times") };
         let demand = self.delivery.map_or("only reported, as the service has no `delivery`", Delivery::name);
-        format!("{kind} of {service}: {times} for {write}, tied by {by}; {demand}")
+        format!("{kind} of {service}: {times} for {write} ({by}); {demand}")
     }
 }
 
@@ -114,7 +114,7 @@ impl OutsideFacts {
     /// What no drill can notice, for the report of a campaign.
     pub(super) fn blind_spots(&self) -> impl Iterator<Item = String> {
         let untied = self.effects.iter().filter(|effect| effect.tie == Tie::None);
-        untied.map(|it| inert::line(&format!("{} of {}, which is tied to no write", it.kind, it.service)))
+        untied.map(|it| inert::line(&format!("{} of {}, which no write seems to cause", it.kind, it.service)))
     }
 
     pub(super) fn mask(&mut self, secrets: &Secrets) {

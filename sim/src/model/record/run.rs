@@ -118,7 +118,8 @@ pub struct NominalCost {
 impl NominalCost {
     /// Whether users notice each further run of this kind.
     pub(crate) fn is_expensive(self) -> bool {
-        self.drill > Duration::from_millis(500)
+        // A program that computes between few system calls is underrated. A set-up of this size shows that it runs beside a real database.
+        self.drill > Duration::from_millis(500) || self.setup > Duration::from_secs(2)
     }
 }
 
@@ -200,6 +201,12 @@ impl Record {
             Some(high) => format!("{high:016x}{:016x}", self.digest),
             None => format!("{:016x}", self.digest),
         }
+    }
+
+    /// Whether its stack has been given the whole time for a slow recovery, in vain.
+    pub(crate) fn is_stuck(&self, scenario: &DrillSpec) -> bool {
+        let waited = self.drill_end.map(|drill_end| self.end.since(drill_end));
+        waited.zip(scenario.slow_recovery_limit()).is_some_and(|(waited, limit)| waited >= limit)
     }
 
     /// The work of the run, as [`effort`] counts it.

@@ -89,7 +89,7 @@ pub enum Subject {
 }
 
 /// What an expectation demands, and when. `F` is what it can demand, `E` which events begin and end it.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Expect<F = Fact, E = Pattern> {
     /// When the fact must hold.
     pub window: Window,

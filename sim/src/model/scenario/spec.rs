@@ -149,6 +149,20 @@ impl DrillSpec {
         if self.settle_within.is_some() { None } else { limits.min() }
     }
 
+    /// After how long a stack that has not recovered is suspected to be stuck. Only a run that waits in full can confirm that.
+    pub(crate) fn suspected_after(&self) -> Option<Duration> {
+        Some(self.slow_recovery_limit()? / 10)
+    }
+
+    /// The same drill, which fails as soon as its stack is suspected to be stuck. `None` if it has no long wait.
+    pub(crate) fn hurried(&self) -> Option<Self> {
+        Some(Self { settle_within: Some(self.suspected_after()?), ..self.clone() })
+    }
+
+    pub(crate) fn has_periodic_checks(&self) -> bool {
+        self.stack.iter().flat_map(|stack| &stack.checks).any(|check| check.every.is_some())
+    }
+
     /// The same drill with another seed.
     #[must_use]
     pub fn with_seed(self, seed: u64) -> Self {

@@ -212,7 +212,7 @@ fn survey<S: Driver>(system: &S, like: &DrillSpec, tuning: &FuzzOptions, play: P
     let mut hosts = Rota { like, words: &words, tuning, survey: Some(&survey) }.ageing_hosts();
     hosts.retain(|host| like.is_stack() || !system.spared(like).contains(host));
     if !hosts.is_empty() && record.drill_end.is_some() {
-        survey.age(like, &hosts, tuning.age, record.cost.drill, &trace);
+        survey.age(like, &hosts, tuning.age, record.cost, &trace);
     }
     Some(survey)
 }

@@ -2,16 +2,19 @@
 //!
 //! They only save time. A run from a snapshot is the run that its scenario gives from the start, with the same digest.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use firedrill_world::Instant;
+use firedrill_world::{Instant, LinkSpec};
 
 use super::options::Options;
 use super::play::{Playing, Purpose, limited};
+use crate::model::file::{Entry, Table};
 use crate::model::record::Record;
+use crate::model::scenario::stack::Stack;
 use crate::model::scenario::{
-    Breakpoint, DrillSpec, SHARED_BOOT, Start, Step, Trigger, VerbId, Window, earliest_with_breakpoints,
-    shared_boot, shared_luck,
+    Breakpoint, ClientLoad, DrillSpec, EngineKind, Expect, Host, SHARED_BOOT, Start, Step, Trigger, VerbId,
+    Window, earliest_with_breakpoints, shared_boot, shared_luck,
 };
 use crate::running::stop::Stop;
 use crate::running::system::{Linux, System, Words};
@@ -80,23 +83,27 @@ fn extended(scenario: &DrillSpec, at: Duration) -> DrillSpec {
 
 impl<S: System> Snapshot for Held<S> {
     fn fits(&self, scenario: &DrillSpec, options: Options) -> bool {
-        // A periodic check that has been started has its timeout from `settle_within`.
-        let has_periodic_checks =
-            scenario.stack.iter().flat_map(|stack| &stack.checks).any(|check| check.every.is_some());
         let seed = |scenario: &DrillSpec, options: Options| {
             let seed = options.seed.unwrap_or(scenario.seed);
             shared_luck(scenario, seed)
                 .filter(|(until, _)| *until >= self.at)
                 .map_or(seed, |(_, first)| first)
         };
+        let has_same_luck = seed(scenario, options) == seed(self.scenario, self.options)
+            && options.branch.is_none_or(|branch| branch.at >= Instant::ZERO.after(self.at));
+
+        // What would come after the time limit was not put on the agenda.
+        let has_room = scenario.time_limit <= self.scenario.time_limit;
+        let has_details = self.options.keeps_all_of(options) && options.inputs_max == self.options.inputs_max;
+        // A periodic check that has been started has its timeout from `settle_within`.
+        let has_same_timeouts =
+            !scenario.has_periodic_checks() || scenario.settle_within == self.scenario.settle_within;
+
         alike_until(self.scenario, scenario) >= Some(self.at)
-            // What would come after the time limit was not put on the agenda.
-            && scenario.time_limit <= self.scenario.time_limit
-            && self.options.keeps_all_of(options)
- && options.inputs_max == self.options.inputs_max
- && (!has_periodic_checks || scenario.settle_within == self.scenario.settle_within)
-            && seed(scenario, options) == seed(self.scenario, self.options)
-            && options.branch.is_none_or(|branch| branch.at >= Instant::ZERO.after(self.at))
+            && has_same_luck
+            && has_room
+            && has_details
+            && has_same_timeouts
     }
 
     fn advance(&mut self, scenario: &DrillSpec, options: Options, at: Duration, stop: &Stop) -> bool {
@@ -153,37 +160,93 @@ pub(crate) fn first_influence(scenario: &DrillSpec, common: usize) -> Option<Dur
     scenario.steps.iter().enumerate().skip(common).map(influence).fold(Some(scenario.time_limit), Option::min)
 }
 
+/// Whatever of a scenario has an influence on a run from its start.
+#[derive(PartialEq)]
+struct Setting<'a> {
+    hosts: &'a [Host],
+    stack: &'a Option<Stack>,
+    net: LinkSpec,
+    clients: ClientLoad,
+    /// Without the key of the shared boot, whose text may differ for the same time.
+    config: Vec<&'a Entry>,
+    config_for: &'a BTreeMap<String, Table>,
+    expects: &'a [Expect],
+    off: &'a BTreeMap<String, String>,
+    fails: &'a Option<String>,
+    ends_after: Option<Duration>,
+    /// Only if expectations have deadlines that end with it.
+    time_limit: Option<Duration>,
+    shared_boot: Option<Duration>,
+    input_seed: Option<u64>,
+    engine: Option<EngineKind>,
+}
+
+impl<'a> Setting<'a> {
+    fn of(scenario: &'a DrillSpec) -> Self {
+        // A new field has to be sorted into one of these groups.
+        let DrillSpec {
+            hosts,
+            stack,
+            net,
+            clients,
+            config,
+            config_for,
+            expects,
+            off,
+            fails,
+            ends_after,
+            time_limit,
+            input_seed,
+            engine,
+            // The callers compare these, since runs may differ in them after some moment.
+            seed: _,
+            steps: _,
+            shared_until: _,
+            // These have an influence only after the last step.
+            settle_within: _,
+            resumes: _,
+            resume_within: _,
+            // No run reads these.
+            name: _,
+            about: _,
+            files: _,
+            campaign: _,
+            fuzz: _,
+            in_fuzz: _,
+            finding: _,
+            may_run_longer: _,
+            purpose: _,
+            fault_pair: _,
+            secrets_of_nodes: _,
+        } = scenario;
+
+        let has_deadlines = expects.iter().any(|expect| matches!(expect.window, Window::Every(_)));
+        Self {
+            hosts,
+            stack,
+            net: *net,
+            clients: *clients,
+            config: config.entries.iter().filter(|entry| entry.key != SHARED_BOOT).collect(),
+            config_for,
+            expects,
+            off,
+            fails,
+            ends_after: *ends_after,
+            time_limit: has_deadlines.then_some(*time_limit),
+            shared_boot: shared_boot(scenario),
+            input_seed: *input_seed,
+            engine: *engine,
+        }
+    }
+}
+
 /// Before which moment two scenarios run alike, given the same luck. `None` if they do not even begin alike.
 pub(crate) fn alike_until(one: &DrillSpec, other: &DrillSpec) -> Option<Duration> {
-    let setting = |it: &DrillSpec| {
-        // The deadlines of these expectations end with the time limit.
-        let limit = it
-            .expects
-            .iter()
-            .any(|expect| matches!(expect.window, Window::Every(_)))
-            .then_some(it.time_limit);
-        format!(
-            "{:?}",
-            (
-                &it.hosts,
-                &it.stack,
-                it.net,
-                it.clients,
-                Vec::from_iter(it.config.entries.iter().filter(|entry| entry.key != SHARED_BOOT)),
-                (&it.fails, it.ends_after),
-                &it.config_for,
-                &it.off,
-                &it.expects,
-                limit,
-                shared_boot(it)
-            )
-        )
-    };
-    let common = common_steps(one, other);
-    if setting(one) != setting(other) {
+    if Setting::of(one) != Setting::of(other) {
         return None;
     }
 
+    let common = common_steps(one, other);
     let alike = first_influence(one, common).min(first_influence(other, common))?;
     let first_parting = one.shared_until.min(other.shared_until).unwrap_or_default();
     Some(if one.shared_until == other.shared_until { alike } else { alike.min(first_parting) })

@@ -11,13 +11,13 @@ use firedrill_world::{HostIx, micros};
 
 use super::survey::{Age, RareMoment, RarePoint, Survey, shape};
 use crate::model::ordering::OrderByKey;
-use crate::model::record::{Call, Record, identity};
+use crate::model::record::{Call, NominalCost, Record, identity};
 use crate::model::scenario::{Breakpoint, CallFilter, DrillSpec, Operation};
 
-/// The length of the first run. While new points still appear in the last third of one, the next is three times as long.
+/// How long the system runs at first. While new points still appear in the last third of its run, it goes on for three times as long.
 const FIRST_AGE: Duration = Duration::from_secs(5 * 60);
 const AGE_MAX: Duration = Duration::from_secs(45 * 60);
-/// The nominal cost that all runs together may have, unless the file sets `age`.
+/// The nominal cost that the whole run may have, unless the file sets `age`.
 const BUDGET: Duration = Duration::from_secs(12);
 /// How many of a point's moments are kept. Later rounds take them in turn.
 const MOMENTS_MAX: usize = 3;
@@ -60,6 +60,14 @@ impl<'a> AgedTurn<'a> {
     }
 }
 
+/// Whether each longer try continues from a snapshot of the previous one, given the cost of the survey.
+///
+/// That snapshot cannot go back to serve other drills, so it needs a set-up of its own. Continuing saves up to a third of the budget, but
+/// only if there is a second try.
+pub(crate) fn is_worth_ageing_in_steps(survey: NominalCost) -> bool {
+    survey.setup < BUDGET / 6
+}
+
 impl Survey {
     /// Finds the rare points of these hosts. `cost` is that of the survey, and `play` has to keep the calls.
     pub(crate) fn age(
@@ -67,7 +75,7 @@ impl Survey {
         like: &DrillSpec,
         hosts: &[HostIx],
         asked_for: Option<Duration>,
-        cost: Duration,
+        cost: NominalCost,
         play: &dyn Fn(DrillSpec) -> Option<Record>,
     ) {
         let surveyed = Duration::from_micros(self.limit_us);
@@ -78,8 +86,10 @@ impl Survey {
         };
 
         let mut wanted = asked_for.unwrap_or(FIRST_AGE);
-        let mut length = asked_for.unwrap_or_else(|| wanted.min(affordable(Duration::ZERO, cost, surveyed)));
-        let mut spent = Duration::ZERO;
+        let mut length =
+            asked_for.unwrap_or_else(|| wanted.min(affordable(Duration::ZERO, cost.drill, surveyed)));
+        // The cost of the runs that a longer one has to repeat.
+        let mut repeated = Duration::ZERO;
         let mut age = Age { ran_us: 0, is_limited_by_cost: true, points: 0, failure: None };
 
         // A run that is hardly longer than the last one would show nothing new.
@@ -88,7 +98,9 @@ impl Survey {
                 return;
             };
             let ran = record.drill_end.unwrap_or(record.end).since(firedrill_world::Instant::ZERO);
-            spent += record.cost.drill;
+            if !is_worth_ageing_in_steps(cost) {
+                repeated += record.cost.drill;
+            }
 
             self.rare_points = self.rare_points_in(like, &record.calls, hosts, ran);
             let failure = record.failure().filter(|_| record.drill_end.is_none());
@@ -105,7 +117,7 @@ impl Survey {
                 break;
             }
             wanted *= 3;
-            length = wanted.min(affordable(spent, record.cost.drill, ran));
+            length = wanted.min(affordable(repeated, record.cost.drill, ran));
             age.is_limited_by_cost = true;
         }
         self.age = Some(age);

@@ -58,6 +58,7 @@ mod survey_of_test;
 mod tests;
 mod time_limit;
 
+pub(crate) use self::ageing::is_worth_ageing_in_steps;
 pub(crate) use self::backend::TestRules;
 pub(crate) use self::confine::confine;
 pub(crate) use self::controls::{Control, Extent, Harm};

@@ -164,12 +164,18 @@ impl<'a> Audit<'a> {
         while !waiting.is_empty() {
             // A job that is missing from an answer was not done when it was asked for.
             let waited = self.io.now().since(since);
-            let counts = self.patient_counts(&waiting).await?;
-            waiting.retain(|id| counts[id] == 0);
-
             let deadline = within.filter(|within| waited < *within);
-            if within.is_some() && deadline.is_none() {
-                slow.get_or_insert_with(|| waiting.clone());
+            let has_become_slow = within.is_some() && deadline.is_none() && slow.is_none();
+
+            if has_become_slow || waited >= limit || self.jobs.lists_jobs {
+                let counts = self.patient_counts(&waiting).await?;
+                waiting.retain(|id| counts[id] == 0);
+            } else {
+                self.drop_leading_done_jobs(&mut waiting).await?;
+            }
+
+            if has_become_slow {
+                slow = Some(waiting.clone());
             }
             if waiting.is_empty() || waited >= limit {
                 break;
@@ -193,6 +199,18 @@ impl<'a> Audit<'a> {
             ));
         }
         Ok(waiting)
+    }
+
+    /// Stops at the first job that is not done. The wait goes on for that job anyway, and each further question would cost a request.
+    async fn drop_leading_done_jobs(&self, waiting: &mut Vec<u64>) -> Result<(), Failure> {
+        while let Some(&oldest) = waiting.first() {
+            let counts = self.patient_counts(&[oldest]).await?;
+            if counts[&oldest] == 0 {
+                break;
+            }
+            waiting.remove(0);
+        }
+        Ok(())
     }
 
     /// The first of these jobs with its history, and their number.

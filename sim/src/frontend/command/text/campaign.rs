@@ -14,6 +14,8 @@ use crate::frontend::command::shell::quoted;
 use crate::frontend::command::warnings::is_under_test_harness;
 use crate::model::record::Conclusion;
 use crate::model::record::ShownExchange;
+use crate::model::scenario::USUAL_SEEDS;
+use crate::model::seeds::Seeds;
 use crate::model::text::say::{self, count, span};
 use crate::output::promises::PromiseTable;
 use crate::output::results::Format;
@@ -21,6 +23,10 @@ use crate::output::terminal;
 use crate::output::terminal::race::write_race;
 use crate::output::terminal::style::{BAD, FAINT, GOOD, STRONG, paint, plural};
 use crate::output::terminal::wrap::{INDENT, hanging, labelled, width};
+
+/// Explains the labels of a finding.
+const LEGEND: &str = "`needs` lists the faults without which the drill passes. `identity` names the failure: to go on in spite of it, \
+                      copy that line into `known` in the table [fuzz].";
 
 /// Writes a campaign in any format.
 pub(in crate::frontend::command) fn tell(
@@ -31,8 +37,6 @@ pub(in crate::frontend::command) fn tell(
     err: &mut dyn Write,
 ) -> io::Result<()> {
     let report = result.report;
-    // The harness shows this only for a test that fails, and takes no `--verbose`.
-    let is_verbose = is_verbose || is_under_test_harness();
     match format {
         Format::Text => write!(out, "{}", Page { result, is_verbose, cells: terminal::cells() })?,
         Format::Json => {
@@ -92,7 +96,8 @@ impl Display for Page<'_> {
 
         survival.iter().try_for_each(|table| table.write_counts(f, cells))?;
         promises.iter().try_for_each(|table| table.write_counts(f, cells))?;
-        if survival.is_some() || promises.is_some() {
+        // The test harness takes no flags of a campaign.
+        if (survival.is_some() || promises.is_some()) && !is_under_test_harness() {
             labelled(
                 f,
                 "details",
@@ -150,10 +155,8 @@ impl Page<'_> {
             line("reached", &coverage(report))?;
             report.basis.facts(report.totals.seeds)
         } else {
-            let mut facts =
-                report.basis.brief_facts(report.totals.seeds, !report.supervised_exits.0.is_empty());
-            facts.retain(|(_, text)| !self.missed_goals().contains(text));
-            facts
+            let shows_exits = !report.supervised_exits.0.is_empty();
+            report.basis.brief_facts(report.totals.seeds, shows_exits, self.missed_goals())
         };
         write_facts(f, basis, cells)?;
 
@@ -189,6 +192,10 @@ impl Page<'_> {
         let report = result.report;
 
         report.failures.iter().try_for_each(|failed| self.unexplained(f, failed))?;
+        report.failures.iter().try_for_each(|failed| self.unconfirmed(f, failed))?;
+        if report.failures.iter().any(|failed| !failed.identity.is_empty()) && !self.is_verbose {
+            writeln!(f, "\n  {}", paint(FAINT, hanging(LEGEND, 2, cells)))?;
+        }
         report.gaps().try_for_each(|(_, gap)| self.gap(f, gap))?;
         if report.failures.is_empty() && report.gaps().next().is_some() {
             writeln!(f, "\n  {}", hanging(HOW_TO_WAIVE, 2, cells))?;
@@ -318,6 +325,19 @@ impl Page<'_> {
         self.result.command_of_seed(*first).iter().try_for_each(|command| writeln!(f, "    {command}"))
     }
 
+    fn unconfirmed(&self, f: &mut fmt::Formatter<'_>, failed: &Failed) -> fmt::Result {
+        let Some(first) = failed.unconfirmed.first() else { return Ok(()) };
+
+        let text = format!(
+            "{} {} seemed stuck as seed {} did, and firedrill did not wait for a late recovery. This waits in full:",
+            noun(failed.unconfirmed.len(), "Seed"),
+            first_and_more(&failed.unconfirmed),
+            failed.seeds[0],
+        );
+        writeln!(f, "\n  {} {}", paint(FAINT, "?"), hanging(&text, 4, self.cells))?;
+        self.result.command_of_seed(*first).iter().try_for_each(|command| writeln!(f, "    {command}"))
+    }
+
     fn gap(&self, f: &mut fmt::Formatter<'_>, gap: &Gap) -> fmt::Result {
         let title = paint(BAD, format!("? not checked: {}", gap.check));
         writeln!(f, "\n  {title}  {}", paint(FAINT, plural_count(gap.drills, "drill")))?;
@@ -421,7 +441,16 @@ impl Page<'_> {
 
 /// `0..20000, shard 1/4`.
 fn seeds(report: &Report) -> String {
+    let Seeds { from, to } = report.seeds;
     let mut text = report.seeds.to_string();
+    // `--seeds 20` is easily taken for a count.
+    if to - from == 1
+        && (2..=USUAL_SEEDS).contains(&from)
+        && report.failures.is_empty()
+        && report.crash_points().is_none()
+    {
+        text.push_str(&format!(" (one seed; --seeds 0..{from} plays {} seeds)", count(from)));
+    }
     match report.shards.as_slice() {
         [whole] if whole.of == 1 => {}
         [one] => text.push_str(&format!(", shard {one}")),

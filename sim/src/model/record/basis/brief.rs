@@ -19,7 +19,7 @@ impl Basis {
         let mut facts = Vec::from_iter(held(self.checked.len(), &self.properties, self.acknowledged));
         facts.extend(self.learned.iter().map(|learned| ("visit", learned.summary())));
         facts.extend(self.outside.facts());
-        facts.extend(unreached(&self.properties));
+        facts.extend(unreached(&self.properties, &[]));
 
         let of_visit = self.learned.iter().flat_map(|learned| learned.blind_spots());
         facts.extend(of_visit.map(|line| (NOT_CHECKED, line)));
@@ -35,11 +35,12 @@ impl Basis {
 
 impl Tally {
     /// For a campaign of so many runs. With `shows_exits`, the caller lists the exits that a `restart` policy has accepted.
-    pub(crate) fn brief_facts(&self, runs: u64, shows_exits: bool) -> Vec<Fact> {
+    /// It also lists the `missed_goals`.
+    pub(crate) fn brief_facts(&self, runs: u64, shows_exits: bool, missed_goals: &[String]) -> Vec<Fact> {
         let in_drills = |drills: u64| format!("in {} of {} drills", count(drills), count(runs));
 
         let mut facts = Vec::from_iter(held(self.checked.len(), &self.properties, self.acknowledged));
-        facts.extend(unreached(&self.properties));
+        facts.extend(unreached(&self.properties, missed_goals));
 
         let known = self.known.iter().filter(|(failure, _)| !self.optional.contains(*failure));
         facts.extend(known.map(|(failure, drills)| ("known", format!("{failure} ({})", in_drills(*drills)))));
@@ -112,8 +113,9 @@ fn held(invariants: usize, properties: &Properties, acknowledged: u64) -> Option
     Some(("checked", text))
 }
 
-fn unreached(properties: &Properties) -> impl Iterator<Item = Fact> {
+fn unreached(properties: &Properties, listed: &[String]) -> impl Iterator<Item = Fact> {
     let reached: Vec<&str> = properties.reached().collect();
-    let names = properties.0.keys().filter(move |name| !reached.contains(&name.as_str()));
-    names.map(|name| ("unreached", name.clone()))
+    let names =
+        properties.0.keys().filter(move |name| !reached.contains(&name.as_str()) && !listed.contains(name));
+    names.map(|name| (NOT_CHECKED, format!("\"{name}\" was never reached")))
 }

@@ -58,7 +58,7 @@ pub(crate) struct Obstacle {
 }
 
 /// What a stack needs to know of its Compose file beside the services.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Composed {
     /// Texts that must not get into a story, the longest first.
@@ -71,7 +71,7 @@ pub struct Composed {
     pub(crate) services: BTreeMap<String, ComposedService>,
 }
 
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct ComposedService {
     /// `PROJECT-SERVICE`, unless the file has a `container_name`.
     pub(crate) container_prefix: Option<String>,
@@ -109,7 +109,7 @@ pub(crate) struct Translation {
 }
 
 /// A directory that one service leaves to another, which starts after it has ended.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct VolumeCopy {
     /// The one-shot service.

@@ -136,7 +136,7 @@ pub(super) const JOBS: &[Key] = &[
 ];
 
 /// A client that firedrill runs itself.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct BuiltIn {
     /// Where it runs.
@@ -154,7 +154,7 @@ pub struct BuiltIn {
 }
 
 /// The workload of a [`BuiltIn`].
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Load {
     /// `[visit]`
     Visit(VisitKeys),
@@ -166,7 +166,7 @@ pub enum Load {
 pub type Unparsed = (String, Span);
 
 /// Where the requests of a visit come from.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Recorded {
     /// The path of a HAR file.
     Har(Unparsed),
@@ -175,7 +175,7 @@ pub enum Recorded {
 }
 
 /// `[visit]`
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 #[expect(missing_docs, reason = "the keys of the section")]
 pub struct VisitKeys {
@@ -202,7 +202,7 @@ pub struct Carry {
 }
 
 /// `[jobs]`
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 #[expect(missing_docs, reason = "the keys of the section")]
 pub struct JobsKeys {
@@ -266,7 +266,7 @@ impl BuiltInCheck {
             Self::CountEffects => "outside effects are counted",
             Self::NoRepeatedEffect => "no outside effect happens twice",
             Self::NoLostEffect => "no outside effect is lost",
-            Self::NoOrphanedEffect => "no outside effect lacks its write",
+            Self::NoOrphanedEffect => "no outside effect happens without its write being stored",
         }
     }
 }

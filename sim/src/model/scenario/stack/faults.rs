@@ -4,7 +4,7 @@ use crate::model::file::{Entry, Kind, Problems, suggestion, texts};
 use crate::model::scenario::{FaultKind, VerbId};
 
 /// A verb that injects a fault.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FaultVerb {
     /// The verb.
     pub name: &'static str,
@@ -28,7 +28,7 @@ impl FaultVerb {
 }
 
 /// Kinds of fault and single verbs. One with a minus in front is excepted.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Faults(Vec<String>);
 
 impl Faults {

@@ -63,7 +63,7 @@ pub const COMMAND: InvariantRow =
     InvariantRow { name: "command", demands: "the command of a step succeeds, unless it `may_fail`" };
 
 /// The services of a file, and what uses and checks them.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Stack {
     /// Services, then clients, then the driver.
@@ -106,7 +106,7 @@ pub enum Section {
 }
 
 /// Hosts that run the same program.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Service {
     /// Its name.
@@ -154,7 +154,7 @@ impl Service {
 }
 
 /// The program through which the testbed's clients speak.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Driver {
     /// Where it runs.
@@ -166,7 +166,7 @@ pub struct Driver {
 }
 
 /// A target that the nodes are asked for.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Role {
     /// Its name.
@@ -181,7 +181,7 @@ pub struct Role {
 }
 
 /// How a host is asked for a [`Role`].
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub enum RoleProbe {
     /// A shell command.
     Run(String),
@@ -200,7 +200,7 @@ impl Role {
 }
 
 /// A command whose exit code says whether a rule holds.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Check {
     /// The rule.
@@ -217,14 +217,14 @@ pub struct Check {
 }
 
 /// A command that random drills draw.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Offered {
     pub(crate) command: String,
     pub(crate) on: super::Target,
 }
 
 /// Something that operators do, such as a restore or a rotation of keys. Random drills give it a cell of its own.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Procedure {
     pub(crate) name: String,
     pub(crate) command: String,

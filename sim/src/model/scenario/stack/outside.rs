@@ -50,7 +50,7 @@ impl Delivery {
 }
 
 /// The keys of a service by which its calls are judged.
-#[derive(Debug, Clone, Default)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 #[expect(missing_docs, reason = "the keys of the section")]
 pub struct EffectKeys {
@@ -60,7 +60,7 @@ pub struct EffectKeys {
 }
 
 /// What makes a service an outside one.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Outside {
     /// The host names for its certificate.
@@ -70,7 +70,7 @@ pub struct Outside {
 }
 
 /// An entry of `answer`.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 #[expect(missing_docs, reason = "the keys of the entry")]
 pub struct Answer {

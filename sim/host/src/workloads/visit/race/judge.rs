@@ -333,7 +333,7 @@ impl<'a> Judge<'a> {
         let are_accepted = outcome.answers.iter().flatten().all(|answer| answer.fate == Fate::Accepted);
         (are_accepted && !self.serial.iter().any(has_same_facts)).then(|| {
             format!(
-                "in the race of {pair}, the answers are those of neither serial order; no read shows any harm"
+                "in the race of {pair}, the answers differ from those that the two requests get one after the other, in either order; no read shows any harm"
             )
         })
     }

@@ -33,12 +33,11 @@ use super::session::Server;
 use crate::interleaving::Point;
 use crate::workloads::io::{Notice, RaceOrder, RaceVerdict, Task};
 
-const SERIALISED: &str = "holding one request has also held the other, as with one worker, a shared connection or a global lock; \
-    production may differ";
-const MANY_POINTS: &str =
-    "a request has more points than one drill tries; other seeds try the less likely ones";
-const NO_POINTS: &str =
-    "the requests use no other host and no file, so they cannot be held; `overlap` tries races in memory";
+const SERIALISED: &str = "two requests never ran at the same time here, as with one worker, a shared connection or a global lock; \
+    with more workers they may, so run the service as in production";
+const MANY_POINTS: &str = "a request has more steps at which another could interleave than one drill tries; further seeds try the rest";
+const NO_POINTS: &str = "the requests use no other host and no file, so firedrill cannot pause one for the other; \
+    the fault `overlap` sends requests at the same time instead";
 
 /// What the trials of a pair have found.
 #[derive(Serialize, Deserialize)]
