@@ -68,11 +68,18 @@ pub(super) fn anchor<S: Driver>(
     }
 
     let has_requests = has_requests(small);
+    let is_expensive = traced.cost.is_expensive();
     for samples in SAMPLES {
         search.samples = samples;
         search.score = search.sample(&search.finished(&search.best), 0).0;
         if has_requests {
             search.tie_steps(pool);
+        }
+
+        // `run` then needs a few dozen seeds at most, and each further edit would take a dozen runs.
+        if is_expensive && search.score * 2 >= samples {
+            search.drop_steps();
+            break;
         }
 
         // An edit with which every sample fails ends the search, and most others are ruled out for that by a single run.

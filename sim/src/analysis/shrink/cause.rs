@@ -58,7 +58,11 @@ impl Wanted {
             identity: record.identity.clone(),
             missed: missed_subjects(scenario, record),
             down: record.down,
-            work: record.work.unwrap_or_default(),
+            work: if needs_replies(scenario) {
+                record.work.unwrap_or_default()
+            } else {
+                ClientWork::default()
+            },
             symptoms: symptoms(scenario, record),
         })
     }
@@ -96,6 +100,15 @@ impl Wanted {
         (has_wrong_history || self.is(scenario, record))
             && self.symptoms.recur_in(&symptoms(scenario, record))
     }
+}
+
+/// Whether a smaller drill has to [keep some replies](ClientWork::is_kept_in). The checks of a built-in client need none, as they also
+/// look at what it has written in the set-up.
+pub(super) fn needs_replies(scenario: &DrillSpec) -> bool {
+    let Some(stack) = &scenario.stack else { return true };
+
+    let has_only_built_in_client = !stack.built_in.is_empty() && stack.has_one_client();
+    !has_only_built_in_client || stack.checks.iter().any(|check| check.built_in.is_none())
 }
 
 pub(crate) fn symptoms(scenario: &DrillSpec, record: &Record) -> Symptoms {

@@ -124,8 +124,9 @@ fn frugal_stage(
         ])]);
     };
     match stage(scenario, usual, verbs) {
-        // A stack keeps its hosts, so this stage tries other seeds instead.
-        _ if usual == HOSTS_STAGE && is_expensive && is_tied(scenario) => Stage::Parts(Vec::new()),
+        // A stack keeps its hosts, so this stage tries other seeds instead. That takes five runs for each step, and anchoring drops
+        // the same steps from a drill that is shorter by then.
+        _ if usual == HOSTS_STAGE && is_expensive && scenario.has_setup() => Stage::Parts(Vec::new()),
         _ if usual == HOSTS_STAGE && scenario.is_stack() => {
             Stage::Parts(vec![Part::Edits(with_other_luck(scenario))])
         }
@@ -137,14 +138,6 @@ fn frugal_stage(
         Stage::Again if is_expensive && scenario.steps.len() <= 2 => Stage::End,
         stage @ (Stage::Parts(_) | Stage::Again | Stage::End) => stage,
     }
-}
-
-/// Whether the steps of a stack wait for requests, and so strike the same calls with any seed.
-fn is_tied(scenario: &DrillSpec) -> bool {
-    let mut breakpoints = scenario.steps.iter().filter_map(Breakpoint::of_step).peekable();
-    scenario.is_stack()
-        && breakpoints.peek().is_some()
-        && breakpoints.all(|point| point.filter.during.is_some())
 }
 
 /// Each step alone, and all but each, with other seeds of the same set-up. Every step moves the timing of real programs, so most

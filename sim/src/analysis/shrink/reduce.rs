@@ -91,17 +91,21 @@ impl<'a, S: Driver> Reducer<'a, S> {
             &mut Candidates { runs: Lookahead::new(self.pool, &self.stop), endings: BTreeMap::new() };
         let dialect = &self.recovery.dialect;
 
-        let fired = without_steps(&least, |step| !self.first.unfired.contains(&step));
-        if !self.first.unfired.is_empty()
-            && plainer::is_valid(&fired, dialect)
-            && self.ending(played, &fired, &least, &mut std::iter::once(calm(&fired))) == Ending::FailsAlike
-        {
-            least = fired;
-        }
+        let traces = self.traces_for_shortcuts(&least);
+        let single = traces.as_ref().and_then(|traces| self.single_strike(played, &least, traces));
+        if let Some(single) = single {
+            least = single;
+        } else {
+            // Tying keeps the positions of the steps, and so those of the steps that never fired.
+            let tied = traces.and_then(|traces| traces.tie_all(&least));
+            if let Some(tied) = tied.filter(|tied| self.fails_alike(played, tied, &least)) {
+                least = tied;
+            }
 
-        if let Some(guess) = self.shortcut(played, &least) {
-            least = guess;
-            progress(played.endings.len() as u64, &least);
+            let fired = without_steps(&least, |step| !self.first.unfired.contains(&step));
+            if !self.first.unfired.is_empty() && self.fails_alike(played, &fired, &least) {
+                least = fired;
+            }
         }
 
         let slow = S::isolation().map(|_| plainer::SlowRun {
@@ -153,23 +157,28 @@ impl<'a, S: Driver> Reducer<'a, S> {
         }
     }
 
-    /// A drill that fails alike and is much easier to shrink, if runs are expensive and a few guesses find one.
-    fn shortcut(&self, played: &mut Candidates<'_, S>, drill: &DrillSpec) -> Option<DrillSpec> {
-        if !self.may_rewrite_steps || !self.first.cost.is_expensive() || drill.steps.is_empty() {
-            return None;
-        }
-        let can_move = can_move_strikes(drill);
-        if !can_move && !has_requests(drill) {
-            return None;
-        }
+    /// `None` unless runs are so expensive that guesses from the calls of this drill are worth a traced run.
+    fn traces_for_shortcuts(&self, drill: &DrillSpec) -> Option<Traces> {
+        let is_worthwhile =
+            self.may_rewrite_steps && self.first.cost.is_expensive() && !drill.steps.is_empty();
+        let is_possible = can_move_strikes(drill) || has_requests(drill);
 
-        let traces = Traces::of(self.pool, drill, &self.stop)?;
-        let is_valid = |guess: &DrillSpec| plainer::is_valid(&self.completed(guess), &self.recovery.dialect);
+        if is_worthwhile && is_possible { Traces::of(self.pool, drill, &self.stop) } else { None }
+    }
 
-        let mut singles = if can_move { single_strikes(drill, &traces) } else { Vec::new() };
-        singles.retain(is_valid);
+    /// A short drill with one strike of this drill, if one fails alike.
+    fn single_strike(
+        &self,
+        played: &mut Candidates<'_, S>,
+        drill: &DrillSpec,
+        traces: &Traces,
+    ) -> Option<DrillSpec> {
+        let mut singles = if can_move_strikes(drill) { single_strikes(drill, traces) } else { Vec::new() };
+        singles.retain(|single| plainer::is_valid(&self.completed(single), &self.recovery.dialect));
+
         for (index, single) in singles.iter().enumerate() {
             let later = &mut singles[index + 1..].iter().cloned();
+
             // A check may fail merely because so short a drill has too little work.
             if self.ending(played, single, drill, later) == Ending::FailsAlike
                 && self.ending(played, &calm(single), single, &mut std::iter::empty()) == Ending::Passes
@@ -177,9 +186,13 @@ impl<'a, S: Driver> Reducer<'a, S> {
                 return Some(single.clone());
             }
         }
+        None
+    }
 
-        let tied = traces.tie_all(drill).filter(is_valid)?;
-        (self.ending(played, &tied, drill, &mut std::iter::empty()) == Ending::FailsAlike).then_some(tied)
+    fn fails_alike(&self, played: &mut Candidates<'_, S>, candidate: &DrillSpec, least: &DrillSpec) -> bool {
+        plainer::is_valid(candidate, &self.recovery.dialect)
+            && self.ending(played, candidate, least, &mut std::iter::once(calm(candidate)))
+                == Ending::FailsAlike
     }
 
     /// `guesses` are the candidates that will probably follow.

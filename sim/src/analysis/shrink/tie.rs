@@ -19,7 +19,7 @@ use crate::running::pool::{Pool, RunRequest};
 use crate::running::stop::Stop;
 
 /// The length of the run without faults, unless a request that was struck does not come within it.
-const CALM_RUN: Duration = Duration::from_secs(10);
+const CALM_RUN: Duration = Duration::from_secs(5);
 
 /// A trigger that names a request, and how long after it the step strikes.
 pub(super) struct Tie {

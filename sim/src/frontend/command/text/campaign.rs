@@ -180,10 +180,10 @@ impl Page<'_> {
         Ok(())
     }
 
-    /// A campaign that a failure has ended could not reach everything, so it has none.
+    /// A failure ends its drill, and may be why a goal was not reached. So goals stand out only without failures, or on request.
     fn missed_goals(&self) -> &[String] {
         let report = self.result.report;
-        if report.complete || report.failures.is_empty() { &report.missed } else { &[] }
+        if report.failures.is_empty() || report.complete && self.is_verbose { &report.missed } else { &[] }
     }
 
     /// What has gone wrong beside the findings.
