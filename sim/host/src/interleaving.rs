@@ -57,9 +57,11 @@ pub(crate) enum Point {
 enum Hold {
     #[default]
     None,
+    /// The request will be held when it reaches this point.
     Armed(Point),
     /// The server on this host has the request, and has yet to write its reply.
     AwaitsReply(usize, Lane),
+    /// This host has stopped the lane.
     Holding(usize, Lane),
 }
 
@@ -67,7 +69,7 @@ enum Hold {
 struct State {
     /// The hosts that get the requests of the visit.
     entries: BTreeSet<usize>,
-    /// What a database does inside is no step of a request.
+    /// The hosts of databases and other dependencies. Their internal work is no step of a request.
     dependencies: BTreeSet<usize>,
     /// The entries, and the services that they have called since the trace began. Empty while nothing is traced.
     actors: BTreeSet<usize>,

@@ -14,8 +14,8 @@ const BYTES_MAX: u64 = 4 << 20;
 impl FileSystem {
     /// `ino` has just been read from below the disk, under this name.
     pub(super) fn extend_if_bundle(&mut self, ino: Ino, name: &[u8]) {
-        if !self.trusts_authority || !EXTENSIONS.iter().any(|extension| name.ends_with(extension.as_bytes()))
-        {
+        let has_extension = || EXTENSIONS.iter().any(|extension| name.ends_with(extension.as_bytes()));
+        if !self.trusts_authority || !has_extension() {
             return;
         }
         let Some(length) = self.data(ino).map(|data| data.length).filter(|length| *length <= BYTES_MAX)
@@ -24,11 +24,10 @@ impl FileSystem {
         };
 
         let content = self.peek(ino, 0, length as usize);
-        if String::from_utf8_lossy(&content).matches("-----BEGIN CERTIFICATE-----").count()
-            >= CERTIFICATES_MIN
-        {
+        let certificates = String::from_utf8_lossy(&content).matches("-----BEGIN CERTIFICATE-----").count();
+        if certificates >= CERTIFICATES_MIN {
             self.edit(ino, |data, base| data.write(length, authority::pem().as_bytes(), base));
-            // Otherwise the faults of a disk would take it for a file that a program has written.
+            // Otherwise the faults of a disk would take the bundle for a file that a program has written.
             self[ino].ctime = super::base::age();
         }
     }

@@ -13,7 +13,7 @@ use crate::protocols::{Access, Protocol, table_of};
 pub(crate) struct Holds {
     /// `None` until the first race of a run.
     pub(crate) interleaving: Option<Interleaving>,
-    /// What the connection that is held has sent meanwhile, in its order.
+    /// The packets that the held connection has sent during the hold, oldest first.
     packets: Vec<Packet>,
     thread: Option<Tid>,
 }
@@ -122,7 +122,7 @@ impl Kernel {
         true
     }
 
-    /// Lets go of what is no longer held.
+    /// Once the hold has ended, sends the withheld packets ahead of newer ones, and wakes the held thread.
     pub(super) fn end_holds(&mut self) {
         let Some(interleaving) = &self.holds.interleaving else { return };
         if interleaving.held_lane().is_some() {

@@ -24,6 +24,7 @@ pub(crate) enum CallEvent {
 pub(super) struct CallTap {
     connection: ConnectionNumber,
     reader: Reader,
+    /// How many requests have arrived in full.
     arrived: u64,
     /// The outcomes of replies that have overtaken the bodies of their requests.
     early: VecDeque<CallOutcome>,
@@ -51,7 +52,9 @@ impl CallTap {
             let id = ExchangeId(self.connection, self.arrived);
             self.arrived += 1;
             events.push(CallEvent::Arrived(id, Arc::new(request)));
-            events.extend(self.early.pop_front().map(|outcome| CallEvent::Ended(id, outcome)));
+            if let Some(outcome) = self.early.pop_front() {
+                events.push(CallEvent::Ended(id, outcome));
+            }
         }
         true
     }

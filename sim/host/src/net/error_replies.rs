@@ -33,7 +33,7 @@ pub(crate) struct Sent {
 #[derive(Debug, Default)]
 pub(crate) struct ErrorReplies {
     pub(crate) active: BTreeMap<FaultId, ErrorReply>,
-    /// The kernel takes these.
+    /// The errors that the kernel has yet to report.
     pub(crate) sent: Vec<Sent>,
 }
 

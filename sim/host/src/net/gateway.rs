@@ -22,9 +22,9 @@ enum Layer {
     Tls(Box<Session>),
 }
 
-/// What follows the last bytes for the client.
+/// How the stream ends once all output has been sent. `Close` overrides `ShutDown`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Farewell {
+pub(super) enum Closing {
     ShutDown,
     Close,
 }
@@ -33,14 +33,14 @@ pub(super) struct Gateway {
     layer: Layer,
     /// The plaintext that the server has yet to read.
     incoming: VecDeque<u8>,
-    /// What the stream has had no room for.
+    /// The bytes for the wire that the stream has had no room for.
     outgoing: Vec<u8>,
-    farewell: Option<Farewell>,
+    closing: Option<Closing>,
     /// Whether the server has lost the connection. It reads the end of the stream, and its writes go nowhere.
     is_detached: bool,
-    /// How many bytes it has had for the wire.
+    /// How many bytes have been queued for the wire.
     pub(super) sent: u64,
-    /// Why TLS has failed, until that is taken.
+    /// Why TLS has failed, until the network collects the failure.
     pub(super) failure: Option<tls::Failure>,
 }
 
@@ -50,7 +50,7 @@ impl Gateway {
             layer: Layer::Plain,
             incoming: VecDeque::new(),
             outgoing: Vec::new(),
-            farewell: None,
+            closing: None,
             is_detached: false,
             sent,
             failure: None,
@@ -75,7 +75,7 @@ impl Gateway {
             let mut arrived = vec![0; stream.unread()];
             stream.read(&mut arrived, false, out).expect("the stream has these bytes");
             if !self.is_detached {
-                self.unwrap(arrived, stream.id(), &mut plaintext);
+                self.decode(arrived, stream.id(), &mut plaintext);
             }
         }
         self.incoming.extend(&plaintext);
@@ -90,9 +90,9 @@ impl Gateway {
         }
 
         // The rest of a request would reset a stream that is closed, and the client would never read the reply.
-        match self.farewell {
+        match self.closing {
             _ if !self.outgoing.is_empty() || stream.is_closed() => {}
-            Some(Farewell::Close) if !self.is_detached || stream.has_ended() || !stream.is_open() => {
+            Some(Closing::Close) if !self.is_detached || stream.has_ended() || !stream.is_open() => {
                 stream.close(now, out)
             }
             Some(_) => stream.shut_down(now, out),
@@ -101,13 +101,17 @@ impl Gateway {
         plaintext
     }
 
-    fn unwrap(&mut self, arrived: Vec<u8>, stream: u32, plaintext: &mut Vec<u8>) {
+    /// Turns bytes from the wire into plaintext.
+    fn decode(&mut self, arrived: Vec<u8>, stream: u32, plaintext: &mut Vec<u8>) {
         if let Layer::Undecided(acceptor) = &self.layer {
             let is_tls = arrived[0] == tls::FIRST_BYTE;
             self.layer =
                 if is_tls { Layer::Tls(Box::new(acceptor.accept(stream.into()))) } else { Layer::Plain };
         }
-        let Layer::Tls(session) = &mut self.layer else { return *plaintext = arrived };
+        let Layer::Tls(session) = &mut self.layer else {
+            *plaintext = arrived;
+            return;
+        };
 
         let result = session.decrypt(&arrived, plaintext);
         self.collect_output();
@@ -126,7 +130,8 @@ impl Gateway {
         }
     }
 
-    fn wrap(&mut self, plaintext: &[u8]) {
+    /// Queues plaintext for the wire. If the server speaks first on an undecided connection, that connection is plain.
+    fn encode(&mut self, plaintext: &[u8]) {
         if let Layer::Tls(session) = &mut self.layer {
             session.encrypt(plaintext);
             self.collect_output();
@@ -139,14 +144,14 @@ impl Gateway {
 
     /// Sends a reply in the server's place, and ends the connection.
     pub(super) fn answer(&mut self, reply: &[u8]) {
-        self.wrap(reply);
+        self.encode(reply);
         self.detach();
     }
 
     pub(super) fn detach(&mut self) {
         self.is_detached = true;
         self.discard_incoming();
-        self.say(Farewell::ShutDown);
+        self.close_after_output(Closing::ShutDown);
     }
 
     pub(super) const fn is_detached(&self) -> bool {
@@ -157,12 +162,13 @@ impl Gateway {
         self.incoming.clear();
     }
 
-    pub(super) fn say(&mut self, farewell: Farewell) {
-        if let (None, Layer::Tls(session)) = (self.farewell, &mut self.layer) {
+    /// The first call also queues the `close_notify` of a TLS session.
+    pub(super) fn close_after_output(&mut self, closing: Closing) {
+        if let (None, Layer::Tls(session)) = (self.closing, &mut self.layer) {
             session.send_close_notify();
             self.collect_output();
         }
-        self.farewell = self.farewell.max(Some(farewell));
+        self.closing = self.closing.max(Some(closing));
     }
 
     pub(super) fn unread(&self) -> usize {
@@ -193,7 +199,7 @@ impl Gateway {
         if self.is_detached {
             return Ok(data.len());
         }
-        if stream.has_failed() || self.farewell.is_some() {
+        if stream.has_failed() || self.closing.is_some() {
             return Err(stream.take_error().unwrap_or(Errno::PIPE));
         }
         if !self.outgoing.is_empty() {
@@ -201,7 +207,7 @@ impl Gateway {
         }
 
         let taken = data.len().min(BUFFER);
-        self.wrap(&data[..taken]);
+        self.encode(&data[..taken]);
         Ok(taken)
     }
 }

@@ -7,7 +7,7 @@ use firedrill::orchestrator::{Caller, Traffic};
 use firedrill_world::Instant;
 use rustix::io::Errno;
 
-use super::gateway::{Farewell, Gateway};
+use super::gateway::{Closing, Gateway};
 use super::packet::{Body, Flag, Packet, Segment, is_for_many};
 use super::tap::{Seen, Tap};
 use super::tcp::Stream;
@@ -425,7 +425,7 @@ impl Network {
 
         // A gateway first sends what it still has.
         let gateway = self.tcp(id).gateway.as_mut().filter(|_| writing);
-        let is_deferred = gateway.map(|gateway| gateway.say(Farewell::ShutDown)).is_some();
+        let is_deferred = gateway.map(|gateway| gateway.close_after_output(Closing::ShutDown)).is_some();
         self.with_stream(id, |stream, now, out| {
             stream.is_read_shut |= reading && !is_deferred;
             if writing && !is_deferred {
@@ -452,7 +452,7 @@ impl Network {
         if self.tcp(id).stream.is_none() {
             self.remove(id);
         } else if let Some(gateway) = &mut self.tcp(id).gateway {
-            gateway.say(Farewell::Close);
+            gateway.close_after_output(Closing::Close);
             self.with_stream(id, |_, _, _| {});
         } else if self[id].options.linger().is_some_and(|linger| linger.is_zero()) {
             self.reset(id);

@@ -27,9 +27,13 @@ impl Network {
         self.main_port.or_else(|| self.public_ports().first().copied()).unwrap_or(asked)
     }
 
-    /// The testbed repeats the plaintext of a request, whatever its port.
+    /// The testbed's own connections get no gateway, because it repeats requests in plaintext, whatever their port.
     pub(super) fn gateway_for(&self, stream: &Stream, caller: Caller, port: u16) -> Option<Box<Gateway>> {
-        let acceptor = self.acceptor.as_ref().filter(|_| caller != Caller::Testbed)?;
+        if caller == Caller::Testbed {
+            return None;
+        }
+
+        let acceptor = self.acceptor.as_ref()?;
         Some(Box::new(Gateway::of_outside_service(acceptor, stream, port)))
     }
 
@@ -45,9 +49,14 @@ impl Network {
         let taken = gateway.write(stream, data)?;
         if !gateway.is_detached() {
             self.tap_write(id, &data[..taken]);
-            self.with_stream(id, |_, _, _| {});
+            self.pump_gateway(id);
         }
         Ok(taken)
+    }
+
+    /// Moves the gateway's output into the stream. `with_stream` does that after any action, even an empty one.
+    fn pump_gateway(&mut self, id: SocketId) {
+        self.with_stream(id, |_, _, _| {});
     }
 
     /// The server is about to read. If that is a new request, a fault may answer it first.
@@ -55,7 +64,7 @@ impl Network {
         let has_fault = !self.error_replies.active.is_empty();
         let Some(tap) = self.tcp(id).server_tap() else { return };
 
-        let kind = tap.open_request().filter(|_| has_fault && tap.is_unread).map(str::to_owned);
+        let kind = if has_fault && tap.is_unread { tap.open_request().map(str::to_owned) } else { None };
         tap.is_unread = false;
 
         if let Some(error) = kind.and_then(|kind| self.error_replies.take(&kind, false)) {
@@ -80,13 +89,17 @@ impl Network {
 
     /// The server will never read the request that has just arrived.
     pub(super) fn withhold_request(&mut self, id: SocketId) {
-        self.tcp(id).gateway.iter_mut().for_each(|gateway| gateway.discard_incoming());
+        if let Some(gateway) = &mut self.tcp(id).gateway {
+            gateway.discard_incoming();
+        }
         self.end_call(id, CallOutcome::NotDelivered);
     }
 
     fn end_call(&mut self, id: SocketId, outcome: CallOutcome) {
         let mut events = Vec::new();
-        self.tcp(id).server_tap().into_iter().for_each(|tap| tap.end_call(outcome, &mut events));
+        if let Some(tap) = self.tcp(id).server_tap() {
+            tap.end_call(outcome, &mut events);
+        }
         self.calls.extend(events);
     }
 
@@ -96,12 +109,14 @@ impl Network {
 
         tcp.gateway.get_or_insert_with(|| Box::new(Gateway::plain(written))).answer(reply);
         self.tap_write(id, reply);
-        self.with_stream(id, |_, _, _| {});
+        self.pump_gateway(id);
     }
 
     /// Closes a socket so that its peer can read the last reply, even if it is still sending.
     pub(crate) fn close_after_draining(&mut self, id: SocketId) {
-        self.tcp(id).gateway.iter_mut().for_each(|gateway| gateway.detach());
+        if let Some(gateway) = &mut self.tcp(id).gateway {
+            gateway.detach();
+        }
         self.close(id);
     }
 

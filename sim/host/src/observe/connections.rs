@@ -28,11 +28,11 @@ pub(crate) type Endpoints = BTreeMap<ConnectionId, Endpoint>;
 pub(crate) struct Endpoint {
     keepalive: Option<Duration>,
     last_sent: Option<String>,
-    /// Who has waited for data since the last read.
+    /// The process that has waited for data since the last read.
     waiter: Option<Waiter>,
     /// When its program closed it, or could see that it had ended.
     released: Option<Stamp>,
-    /// When its kernel dropped it.
+    /// When and why the kernel dropped this end.
     forgotten: Option<(Stamp, ForgottenBy)>,
 }
 
@@ -96,7 +96,10 @@ fn quote(data: &[u8]) -> Option<String> {
 
     let is_readable =
         !text.is_empty() && start.iter().filter(|byte| !byte.is_ascii()).count() <= start.len() / 8;
-    is_readable.then(|| if start.len() < data.len() { format!("{text} …") } else { text })
+    if !is_readable {
+        return None;
+    }
+    Some(if start.len() < data.len() { format!("{text} …") } else { text })
 }
 
 /// The current thread has tried to read from a socket.
@@ -124,7 +127,11 @@ pub(crate) fn note_wait(
 
     for (channel, events) in channels {
         let Channel::Socket(socket) = channel else { continue };
-        let Some(id) = kernel.net.connection_id(socket).filter(|_| events & IN != 0) else { continue };
+        if events & IN == 0 {
+            continue;
+        }
+
+        let Some(id) = kernel.net.connection_id(socket) else { continue };
         let Some(endpoint) = recording.endpoints.get_mut(&id).filter(|it| it.released.is_none()) else {
             continue;
         };
@@ -151,8 +158,11 @@ pub(crate) fn describe(recording: &Recording, id: ConnectionId, endpoint: &Endpo
 
     let from_us = recording.micros(forgotten.max(waiter.since));
     let until_us = recording.micros(endpoint.released.unwrap_or_else(|| recording.now()));
+    if until_us < from_us + HALF_OPEN_MIN_US {
+        return None;
+    }
 
-    (until_us >= from_us + HALF_OPEN_MIN_US).then(|| HalfOpen {
+    Some(HalfOpen {
         id,
         host: waiter.host,
         node: hosts.name(waiter.host.0).to_owned(),

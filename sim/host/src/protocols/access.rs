@@ -10,7 +10,7 @@ const HTTP_READS: &[&str] = &["GET", "HEAD", "OPTIONS"];
 
 const SQL_READS: &[&str] = &["SELECT", "WITH", "FETCH", "TABLE", "VALUES"];
 const SQL_CHANGES: &[&str] = &["INSERT", "UPDATE", "DELETE", "MERGE", "COPY", "TRUNCATE", "COMMIT", "END"];
-/// These may do either.
+/// These statements may read or change data.
 const SQL_UNKNOWN: &[&str] = &["CALL", "DO", "EXECUTE"];
 /// The name of a table follows one of these words.
 const BEFORE_TABLE: &[&str] = &["FROM", "INTO", "UPDATE"];

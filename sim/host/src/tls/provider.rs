@@ -15,7 +15,7 @@ use rustls::crypto::{
 use rustls::{NamedGroup, PeerMisbehaved, SignatureAlgorithm, SignatureScheme};
 
 thread_local! {
-    /// That of the session whose handshake runs. A provider has only `'static` parts, so it cannot refer to a session.
+    /// The generator of the session whose handshake runs. A provider has only `'static` parts, so it cannot refer to a session.
     static RNG: RefCell<Rng> = RefCell::new(Seed::from_u64(0).rng());
 }
 

@@ -10,18 +10,20 @@ pub(crate) fn is_complaint(line: &str) -> bool {
     ["err", "fail"].iter().any(|word| line.starts_with(word))
 }
 
-/// An answer that is a line, as Redis and memcached give them. A value may follow a line of its own.
+/// Reads an answer of Redis or memcached, whose value may follow on a second line. Returns the equivalent HTTP status and the value,
+/// or `None` if the answer is incomplete.
 pub(crate) fn line(answer: &[u8]) -> Option<(u16, String)> {
     let text = std::str::from_utf8(answer).ok()?;
     let (first, rest) = text.split_once('\n')?;
     let next = || rest.split_once('\n').map(|(value, _)| (200, value.to_owned()));
+
     match first.split_whitespace().collect::<Vec<_>>()[..] {
         ["$-1"] => Some((404, String::new())),
         [word, ..] if REFUSALS.split(' ').any(|refusal| refusal == word) => Some((400, String::new())),
         // Key, flags and length. Other servers may have the value there.
         ["VALUE", _, _, _, ..] => next(),
         [word, ..] if word.starts_with('$') => next(),
-        // Nobody knows whether it was done.
+        // After any other error, the command may or may not have run.
         [word, ..]
             if is_error(word)
                 || word.starts_with('-')
@@ -34,7 +36,7 @@ pub(crate) fn line(answer: &[u8]) -> Option<(u16, String)> {
     }
 }
 
-/// Protocols of one's own write that word in any case, and often with a colon.
+/// Custom protocols write `err` or `error` in any case, and often with a colon.
 fn is_error(word: &str) -> bool {
     ["err", "error"].iter().any(|error| word.trim_end_matches(':').eq_ignore_ascii_case(error))
 }
@@ -49,9 +51,9 @@ pub(crate) fn last_number(text: &str) -> Option<u64> {
         let whole = before.strip_suffix('.')?;
         Some(whole.trim_end_matches(|char: char| char.is_ascii_digit())).filter(|rest| *rest != whole)
     });
-    let is_other_number = prefix.is_some_and(|prefix| !prefix.ends_with(char::is_alphanumeric));
+    let is_negative_or_fraction = prefix.is_some_and(|prefix| !prefix.ends_with(char::is_alphanumeric));
 
-    end[before.len()..].parse().ok().filter(|_| !is_other_number)
+    if is_negative_or_fraction { None } else { end[before.len()..].parse().ok() }
 }
 
 #[cfg(test)]

@@ -54,7 +54,7 @@ pub(super) struct Connections(Vec<End>);
 
 impl Connections {
     pub(super) fn add(&mut self, host: HostIx, local: SocketAddr, peer: SocketAddr) -> Arc<ResetSignal> {
-        // Forgetting closed ends only before the list grows keeps the cost of a connection constant.
+        // Closed ends are pruned only when the list would grow, so that not every connection pays for a scan.
         if self.0.len() == self.0.capacity() {
             self.0.retain(|end| end.signal.strong_count() > 0);
         }

@@ -23,7 +23,7 @@ pub enum Fate {
     Cut,
     /// Everything survives except for one write, which a later write has overtaken.
     Reordered,
-    /// Each file and each directory draws its own, and the draws differ after each change of the disk.
+    /// Each file and each directory draws its own outcome, and the draws differ after each change of the disk.
     Mixed,
 }
 
@@ -47,7 +47,7 @@ impl Fate {
         pick(&lots, rng).expect("some fates always apply")
     }
 
-    /// How many of so many changes have reached the disk.
+    /// How many of the unsynced changes have reached the disk. Every fate draws a number, although only `Mixed` uses it.
     pub fn reached(self, changes: usize, rng: &mut Rng) -> usize {
         match (self, rng.between(0, 2)) {
             (Self::Lost | Self::Overwrites, _) | (Self::Mixed, 0) => 0,
@@ -73,7 +73,9 @@ fn pick<T: Copy>(all: &[T], rng: &mut Rng) -> Option<T> {
 pub struct Draws {
     fate: Fate,
     rng: Rng,
+    /// For [`Fate::Mixed`], the chance that a sector of a kept change has not reached the disk, in parts per million.
     lag_ppm: u32,
+    /// Likewise, the chance that a sector of a lost change has reached the disk.
     lead_ppm: u32,
     /// Whether the previous sector of a torn write was lost.
     was_lost: bool,

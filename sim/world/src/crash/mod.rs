@@ -94,7 +94,7 @@ pub struct Part {
 }
 
 impl Part {
-    /// The offset behind it.
+    /// The offset just past its last byte.
     pub const fn end(&self) -> u64 {
         self.at + self.bytes.len() as u64
     }
@@ -105,7 +105,7 @@ impl Part {
     }
 }
 
-/// Converts an offset within bytes that are in memory.
+/// Converts an offset or a position within something that is in memory, and so fits a `usize`.
 fn index(offset: u64) -> usize {
     usize::try_from(offset).expect("the bytes are in memory")
 }

@@ -1,4 +1,4 @@
-//! The entries of directories after a power loss. Each directory keeps the first of its changes.
+//! The entries of directories after a power loss. Each directory keeps a prefix of its changes.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,7 +10,7 @@ pub struct NameChange<D> {
     pub moment: Moment,
     /// The directories whose entries it changes atomically, each once.
     pub directories: Vec<D>,
-    /// Such a change keeps its order with all others. Otherwise a directory could end up inside itself.
+    /// Whether it moves a directory. Such a change keeps its order with all others. Otherwise a directory could end up inside itself.
     pub moves_directory: bool,
 }
 
@@ -21,6 +21,7 @@ pub fn lost_names<D: Ord + Copy>(
     changes: &[NameChange<D>],
     mut kept: impl FnMut(D, usize) -> usize,
 ) -> BTreeSet<Moment> {
+    // For each directory, how many more of its changes survive.
     let mut left: BTreeMap<D, usize> = BTreeMap::new();
     for directory in changes.iter().flat_map(|change| &change.directories) {
         *left.entry(*directory).or_default() += 1;

@@ -27,8 +27,9 @@ pub(crate) struct Agent {
     /// `None` once the function has been abandoned, or has returned, which it does only if the set-up fails.
     function: Option<Pin<Box<dyn Future<Output = ()>>>>,
     sleeps: Vec<Sleep>,
-    /// Each with the operation of its request. Those that have their result are closing.
+    /// Each connection with the operation of its request. One that has delivered its result stays here until it has closed.
     connections: Vec<(OperationId, Connection)>,
+    /// How many connections have been opened. They take the [`PORTS`] in rotation.
     opened: u64,
     /// How many requests and commands are under way.
     in_flight: usize,
@@ -91,12 +92,17 @@ impl Agent {
 
     /// Sees each packet that reaches the host. Returns whether it was for one of the client's own connections.
     pub(crate) fn receive(&mut self, packet: &Packet, now: Instant) -> bool {
-        self.capture.iter_mut().for_each(|capture| capture.note(packet));
+        if let Some(capture) = &mut self.capture {
+            capture.note(packet);
+        }
 
         let Body::Segment(segment) = &packet.body else { return false };
         let own =
             self.connections.iter_mut().find(|(_, it)| it.local == packet.to && it.server == packet.from);
-        own.map(|(_, connection)| connection.receive(segment, now)).is_some()
+        let Some((_, connection)) = own else { return false };
+
+        connection.receive(segment, now);
+        true
     }
 
     /// Sees the packets that leave the host.
@@ -121,9 +127,8 @@ impl Agent {
             self.advance_connections(kernel, now);
 
             let is_drill_over = self.io.is_drill_over();
-            for sleep in
-                self.sleeps.extract_if(.., |sleep| sleep.until <= now || sleep.yields_to_end && is_drill_over)
-            {
+            let is_due = |sleep: &mut Sleep| sleep.until <= now || sleep.yields_to_end && is_drill_over;
+            for sleep in self.sleeps.extract_if(.., is_due) {
                 self.io.mailbox().completions.insert(sleep.id, Completion::Slept);
             }
 
@@ -171,6 +176,7 @@ impl Agent {
         }
     }
 
+    /// An overlap has had an effect only once two operations are in flight at the same time.
     fn count_in_flight(&mut self, kernel: &mut Kernel) {
         self.in_flight += 1;
         if self.in_flight > 1 {

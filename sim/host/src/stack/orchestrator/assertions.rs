@@ -34,7 +34,9 @@ impl Orchestration {
             let fact = format!("fails this assertion{circumstances}");
             self.observations.push(Observation::Broken(self.violation_of(ASSERTION, &name, host, &fact)));
         }
-        self.observations.extend(holds.map(|_| Observation::Checked(ASSERTION.name)));
+        if holds.is_some() {
+            self.observations.push(Observation::Checked(ASSERTION.name));
+        }
 
         // A check or an `always` that holds must not count for a `sometimes` with the same message.
         let is_usual = *self.assertions.entry(name.clone()).or_insert(is_sometimes) == is_sometimes;

@@ -21,11 +21,11 @@ const GENERIC_LABELS: [&str; 4] = ["api", "www", "app", "hooks"];
 
 #[derive(Default)]
 pub(super) struct Progress {
-    /// The position of each call without an outcome in the journal of each client.
+    /// The position in a client's journal of each call that has no outcome yet, by server, exchange and client.
     open_calls: BTreeMap<(HostIx, ExchangeId, HostIx), usize>,
     /// The services with an effect that some client judges.
     judged: BTreeSet<String>,
-    /// The names of the sections that were proposed.
+    /// The name of the section that was proposed for each unresolved host name.
     proposed: BTreeMap<String, String>,
     /// What has gone wrong in the set-up, which may fail because of it.
     troubles: Vec<String>,
@@ -164,6 +164,8 @@ impl Orchestration {
     pub(super) fn blame_date(&mut self, events: &[(HostIx, Seen)]) {
         for (host, seen) in events {
             let Seen::Line(line) = seen else { continue };
+
+            // A cheap search for a part of "valid" rules out most lines before they are copied.
             if self.outside.has_blamed_date || !["alid", "ALID"].iter().any(|part| line.contains(part)) {
                 continue;
             }

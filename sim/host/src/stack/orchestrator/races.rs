@@ -42,7 +42,9 @@ impl Orchestration {
         let has_replicas = entries.len() > 1;
         self.interleaving = Interleaving::new(entries, dependencies);
         for host in self.hosts() {
-            sim.machine_mut(host).into_iter().for_each(|node| node.join_race(self.interleaving.clone()));
+            if let Some(node) = sim.machine_mut(host) {
+                node.join_race(self.interleaving.clone());
+            }
         }
 
         let order = RaceOrder {
@@ -59,6 +61,8 @@ impl Orchestration {
 
     pub(super) fn take_client_call(&mut self, sim: &mut Sim) -> Option<ClientCall> {
         let client = self.visit()?.host;
+
+        // An empty change wakes a host, which then sees that the hold has begun or ended.
         if self.interleaving.take_news_for_client() {
             tell(sim, client, |_| {});
         }

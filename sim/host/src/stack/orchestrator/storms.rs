@@ -21,9 +21,9 @@ const WINDOWS_MIN: u32 = 2;
 struct Window {
     began_at: Instant,
     failures: u32,
-    /// The count of the caller's own requests when it began.
+    /// How many requests the caller had received when the window began.
     served: u64,
-    /// How many windows before it have had too many failures.
+    /// How many consecutive windows before this one have had too many failures.
     stormy_before: u32,
 }
 
@@ -52,6 +52,7 @@ impl Storms {
         let age = now.since(window.began_at);
         let mut is_storm = false;
         if age >= WINDOW {
+            // After a whole window without a failure, the series begins anew.
             let stormy_before =
                 if is_stormy(window) && age < WINDOW * 2 { window.stormy_before + 1 } else { 0 };
             is_storm = stormy_before == WINDOWS_MIN;
@@ -78,7 +79,7 @@ impl Orchestration {
                 }
                 Traffic::Ended(id, outcome, _) => {
                     let caller = storms.callers.remove(&(host, *id));
-                    caller.filter(|_| *outcome == Outcome::ServerError).map(|caller| (caller, host))
+                    if *outcome == Outcome::ServerError { caller.map(|caller| (caller, host)) } else { None }
                 }
                 Traffic::Failed(server) => Some((host, *server)),
                 Traffic::Refused(..) | Traffic::Broken(..) | Traffic::Datagram(_) => None,

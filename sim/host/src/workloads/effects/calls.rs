@@ -53,7 +53,7 @@ pub(crate) struct Call {
 /// The calls that count once: those with one idempotency key, or those of an idempotent method with one target.
 #[derive(Debug, Clone)]
 pub(super) struct Occurrence {
-    /// Its position among the callees.
+    /// The position of the called service among the callees.
     pub(super) callee: usize,
     pub(super) kind: String,
     /// The call with the most certain outcome. Of several, the first.

@@ -25,9 +25,9 @@ pub(in crate::workloads) struct Experiment {
     /// The writes of a complete unit, in their order, each with its name for people.
     pub(in crate::workloads) steps: Vec<(usize, String)>,
     pub(in crate::workloads) samples: Vec<Sample>,
-    /// When it began. Earlier calls belong to the start of a service.
+    /// When the experiment began. Earlier calls belong to the start of a service.
     pub(in crate::workloads) began_at: Instant,
-    /// A time in which it has only read.
+    /// A period in which the client has sent only reads.
     pub(in crate::workloads) reading: RangeInclusive<Instant>,
 }
 
@@ -62,14 +62,14 @@ impl Effects {
 
     /// Learns, and tells the orchestrator what will be judged.
     pub(in crate::workloads) fn learn(&mut self, io: &Io, experiment: &Experiment) {
-        let lessons = self.learn_from(&io.mailbox().journal, experiment);
+        let learned = self.learn_from(&io.mailbox().journal, experiment);
 
         let is_judged = |callee: &usize| self.all.iter().any(|effect| effect.callee == *callee);
         let ignored = (0..self.callees.len()).filter(|callee| !is_judged(callee));
         io.mailbox().journal.ignored = ignored.map(|callee| self.callees[callee].name.clone()).collect();
 
-        if !lessons.is_empty() {
-            io.notify(Notice::LearnedEffects(lessons));
+        if !learned.is_empty() {
+            io.notify(Notice::LearnedEffects(learned));
         }
     }
 
@@ -102,7 +102,7 @@ impl Effects {
         }
         self.usual_kinds = by_kind.keys().cloned().collect();
 
-        let mut lessons = Vec::new();
+        let mut learned = Vec::new();
         for ((callee, kind), mut calls) in by_kind {
             calls.retain(|it| it.call.outcome == CallOutcome::Done && it.call.at >= experiment.began_at);
             if calls.is_empty() || self.is_store(callee, journal, &experiment.reading) {
@@ -113,7 +113,7 @@ impl Effects {
             let is_of_reads = calls.iter().any(|it| experiment.reading.contains(&it.call.at));
             let effect = if is_of_reads { None } else { best_effect(&calls, &journal.writes, experiment) };
 
-            let lesson = |write: Option<&String>, times, tie| LearnedEffect {
+            let describe = |write: Option<&String>, times, tie| LearnedEffect {
                 service: self.callees[callee].name.clone(),
                 kind: kind.clone(),
                 write: write.cloned(),
@@ -122,23 +122,25 @@ impl Effects {
                 delivery: self.callees[callee].delivery,
             };
             let Some(effect) = effect else {
-                lessons.push(lesson(None, 0, Tie::None));
+                learned.push(describe(None, 0, Tie::None));
                 continue;
             };
 
             for (step, name) in &experiment.steps {
-                lessons.extend(
-                    effect.counts.get(step).map(|times| lesson(Some(name), *times, effect.link.tie())),
-                );
+                if let Some(times) = effect.counts.get(step) {
+                    learned.push(describe(Some(name), *times, effect.link.tie()));
+                }
             }
             self.all.push(effect);
         }
-        lessons
+        learned
     }
 }
 
 /// Of the links that hold in all samples, the one that explains most calls. Names and ids still hold when users overlap.
 fn best_effect(calls: &[Occurrence], writes: &[Write], experiment: &Experiment) -> Option<Effect> {
+    assert!(!calls.is_empty(), "a kind without calls is skipped");
+
     let is_in_flight = |it: &Occurrence| writes.iter().any(|write| write.is_in_flight(it.call.at));
     let is_in_background = !calls.iter().all(is_in_flight);
 
@@ -190,7 +192,10 @@ fn value_links(calls: &[Occurrence], samples: &[Sample]) -> Vec<Link> {
         let all: Vec<&String> =
             samples.iter().filter_map(|sample| sample.marks.values[position].as_ref()).collect();
         let is_unique = BTreeSet::from_iter(&all).len() == all.len();
-        let Some(value) = value.as_ref().filter(|_| is_unique) else { continue };
+        if !is_unique {
+            continue;
+        }
+        let Some(value) = value else { continue };
 
         let fields = calls.iter().flat_map(|call| &call.fields.0);
         let names: BTreeSet<&String> =
@@ -205,6 +210,7 @@ fn counts_of_steps(
     experiment: &Experiment,
     count: impl Fn(&Sample) -> usize,
 ) -> Option<BTreeMap<usize, usize>> {
+    // The number of calls after each number of writes. The difference between neighbours is the share of one step.
     let mut totals = BTreeMap::from([(0, 0)]);
     for sample in &experiment.samples {
         let count = count(sample);

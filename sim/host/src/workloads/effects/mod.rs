@@ -98,12 +98,11 @@ pub(super) struct Unit {
 /// How the calls of one kind are ascribed to units.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Link {
+    /// The call mentions the name of the unit.
     Name,
     /// A field of the call has the value of this position among the marks.
-    Value {
-        field: String,
-        position: usize,
-    },
+    Value { field: String, position: usize },
+    /// The call arrives while a write of the unit is in flight.
     InFlight,
 }
 
@@ -120,11 +119,11 @@ impl Link {
 /// A kind of call that writes cause.
 #[derive(Debug, Clone)]
 struct Effect {
-    /// Its position among the callees.
+    /// The position of the called service among the callees.
     callee: usize,
     kind: String,
     link: Link,
-    /// How many such calls each step causes. None is 0.
+    /// How many such calls each step causes. A step that causes none has no entry.
     counts: BTreeMap<usize, usize>,
     /// Whether it may come after the answer to its write even without faults.
     is_in_background: bool,

@@ -118,21 +118,18 @@ impl Effects {
 
         let (what, fact) = if violation.check == BuiltInCheck::NoLostEffect {
             let waited = time(Duration::from_secs(waited.as_secs()));
+            // A call that was done counts as lost only if its body was truncated.
             let is_truncated = violation.calls.iter().any(|call| call.outcome == CallOutcome::Done);
             let how = if is_truncated { " with its whole body" } else { "" };
-            (
-                "lost",
-                format!(
-                    "finds an outside effect lost: {name} has not taken effect{how} {waited} after the recovery"
-                ),
-            )
+            let fact = format!(
+                "finds an outside effect lost: {name} has not taken effect{how} {waited} after the recovery"
+            );
+            ("lost", fact)
         } else if violation.check == BuiltInCheck::NoOrphanedEffect {
-            (
-                "without its write",
-                format!(
-                    "finds an outside effect without its write: {name} took effect at {times}, and no read shows the write"
-                ),
-            )
+            let fact = format!(
+                "finds an outside effect without its write: {name} took effect at {times}, and no read shows the write"
+            );
+            ("without its write", fact)
         } else {
             ("twice", format!("finds an outside effect twice: {name} took effect at {times}"))
         };
@@ -153,7 +150,9 @@ fn show(call: &Call, at: Instant) -> ShownExchange {
     let kind = http_route(method, target);
 
     let mut path = kind[method.len()..].trim_start().to_owned();
-    path.extend(target.find('?').map(|start| &target[start..]));
+    if let Some(start) = target.find('?') {
+        path += &target[start..];
+    }
     let request = show_request(&Request { target: path, ..(*call.request).clone() });
 
     let outcome = match call.outcome {

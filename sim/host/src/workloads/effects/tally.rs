@@ -16,7 +16,7 @@ const STRAGGLES_FOR: Duration = Duration::from_secs(120);
 #[derive(Debug, Clone)]
 pub(in crate::workloads) struct Violation {
     pub(super) check: BuiltInCheck,
-    /// Its position among the effects.
+    /// The position of the violated effect among all effects.
     pub(super) effect: usize,
     pub(in crate::workloads) unit: u64,
     pub(in crate::workloads) step: usize,
@@ -38,6 +38,7 @@ pub(in crate::workloads) struct Tally {
 struct Cause {
     write: Write,
     status: Status,
+    /// Whether a later deletion of its unit may have cancelled its background work.
     is_cancelled: bool,
     /// How many calls it causes without faults.
     quota: usize,
@@ -65,7 +66,7 @@ fn causes(effect: &Effect, writes: &[Write], units: &BTreeMap<u64, &Unit>) -> Ve
 
     for write in writes {
         let Some(quota) = effect.counts.get(&write.step).copied() else { continue };
-        let unit = units.get(&write.unit).filter(|_| write.is_of_drill);
+        let unit = if write.is_of_drill { units.get(&write.unit) } else { None };
 
         if write.is_of_drill {
             let position = *of_drill.entry((write.unit, write.step)).or_insert(causes.len());
@@ -87,19 +88,24 @@ fn causes(effect: &Effect, writes: &[Write], units: &BTreeMap<u64, &Unit>) -> Ve
 }
 
 /// Gives a call to the write in flight, or else to the oldest that still needs one, or else to the oldest that may have one.
+/// Returns whether any write had room for it.
 fn assign(causes: &mut [Cause], occurrence: usize, at: Instant) -> bool {
     let rank = |cause: &&mut Cause| (!cause.write.is_in_flight(at), cause.status != Status::Acknowledged);
-    let cause = causes.iter_mut().filter(|cause| cause.has_room(at)).min_by_key(rank);
+    let Some(cause) = causes.iter_mut().filter(|cause| cause.has_room(at)).min_by_key(rank) else {
+        return false;
+    };
 
-    cause.map(|cause| cause.calls.push(occurrence)).is_some()
+    cause.calls.push(occurrence);
+    true
 }
 
 /// Judges the calls and the writes of one effect that may belong to each other.
 struct Group<'a> {
+    /// The position of `effect` among all effects.
     position: usize,
     effect: &'a Effect,
     occurrences: &'a [Occurrence],
-    /// Positions among those.
+    /// The calls of this group, as ascending positions in `occurrences`.
     calls: Vec<usize>,
     causes: Vec<Cause>,
 }
@@ -261,6 +267,7 @@ impl Effects {
 
     /// An extra call may have been undone by a later one to the same service, of a kind that its write does not usually cause.
     fn blame_surplus(&self, mut surplus: Vec<Surplus>, occurrences: &[Occurrence], tally: &mut Tally) {
+        // Latest first, so that `pop` takes the calls in their order, and leaves only later ones.
         surplus.sort_by_key(|it| std::cmp::Reverse(it.occurrence));
 
         while let Some(first) = surplus.pop() {
@@ -290,6 +297,7 @@ impl Effects {
     }
 }
 
+/// One group for each unit, or a single group if only their times tie the calls to writes.
 fn groups<'a>(
     position: usize,
     effect: &'a Effect,

@@ -47,8 +47,8 @@ impl Jobs {
 
         let samples =
             ledger.iter().map(|job| Sample { unit: job.id, marks: marks(job), writes: 1 }).collect();
-        effects
-            .learn(io, &Experiment { steps: vec![(STEP, "a job".to_owned())], samples, began_at, reading });
+        let experiment = Experiment { steps: vec![(STEP, "a job".to_owned())], samples, began_at, reading };
+        effects.learn(io, &experiment);
         effects.withdraw_checks(io, |_| !self.keys.may_lose);
         Ok(effects)
     }

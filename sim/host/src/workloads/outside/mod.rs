@@ -31,6 +31,7 @@ const BODY_BYTES_MAX: usize = 16 << 20;
 /// What a stand-in remembers, even through a power loss.
 #[derive(Debug, Default)]
 pub(crate) struct Memory {
+    /// How many answers it has generated. Ids derive from this count.
     answered: u64,
     /// By the method, the path and the idempotency key of a request.
     first_answers: BTreeMap<(String, String, String), Response>,
@@ -118,9 +119,12 @@ impl Service<'_> {
         let headers = Headers(headers.collect());
         let response = Response { status: route.status, headers, body: fill(&route.body).into_bytes() };
 
-        self.troubles
-            .extend(missing.into_iter().map(|field| OutsideTrouble::NoField { kind: kind.clone(), field }));
-        self.memory.first_answers.extend(key.map(|key| (key, response.clone())));
+        for field in missing {
+            self.troubles.push(OutsideTrouble::NoField { kind: kind.clone(), field });
+        }
+        if let Some(key) = key {
+            self.memory.first_answers.insert(key, response.clone());
+        }
         response
     }
 }

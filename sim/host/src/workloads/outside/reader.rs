@@ -71,8 +71,12 @@ impl Reader {
         if is_too_large && self.refuses_large_body {
             return Err(Unreadable::BodyTooLarge);
         }
-        self.expects_continue &= !is_complete;
-        Ok(self.open.take_if(|_| is_complete).map(|(request, _)| request))
+        if !is_complete {
+            return Ok(None);
+        }
+
+        self.expects_continue = false;
+        Ok(self.open.take().map(|(request, _)| request))
     }
 
     /// Whether the client waits for `100 Continue` before it sends the body. That is said once for each request.
@@ -95,7 +99,7 @@ impl Reader {
         }
         let is_complete = self.head.read_line(input).map_err(|_| Unreadable::HeadTooLarge)?;
 
-        // A client of another protocol may never send an empty line.
+        // Parse the first line at once, because a client of another protocol may never send the empty line that ends a head.
         let has_request_line = is_first_line && self.head.bytes().ends_with(b"\n");
         if !is_complete && !has_request_line {
             return Ok(());

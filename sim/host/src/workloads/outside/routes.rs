@@ -111,7 +111,7 @@ impl Pattern {
         })
     }
 
-    /// The order of a file is no help, since a finding may have its keys sorted.
+    /// The most specific route wins. The order in the file cannot decide, since a finding may have its keys sorted.
     fn specificity(&self) -> impl Ord + use<> {
         let texts = self.segments.iter().filter(|segment| matches!(segment, Segment::Text(_))).count();
         (texts, !self.has_rest, self.segments.len(), self.conditions.len(), self.method.is_some())
@@ -149,6 +149,7 @@ impl Route {
 
 impl Routes {
     pub(crate) fn read(answers: &[Answer], idempotency_key: Option<String>, problems: &mut Problems) -> Self {
+        // Routes that are equally specific are ordered by their text, so that the order in the file never matters.
         let mut sorted: Vec<&Answer> = answers.iter().collect();
         sorted.sort_by_key(|answer| &answer.route.0);
 

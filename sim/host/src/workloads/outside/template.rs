@@ -2,7 +2,9 @@
 
 use super::fields::{Field, Fields};
 
+/// `{request.amount}` is the field `amount` of the request.
 const OF_REQUEST: &str = "request.";
+/// `{literal:id}` is the text `{id}`.
 const ESCAPE: &str = "literal:";
 
 /// What the placeholders stand for that do not come from the request.
@@ -34,8 +36,11 @@ enum Placeholder {
 #[derive(Debug, Clone)]
 enum Part {
     Text(String),
-    /// With whether it stands inside a string of JSON.
-    Placeholder(Placeholder, bool),
+    Placeholder {
+        placeholder: Placeholder,
+        /// Whether it stands inside a JSON string.
+        is_in_string: bool,
+    },
 }
 
 #[derive(Debug, Clone)]
@@ -141,7 +146,8 @@ impl Template {
                 literal.extend(["{", escaped, "}"]);
             } else {
                 parts.push(Part::Text(std::mem::take(&mut literal)));
-                parts.push(Part::Placeholder(Placeholder::parse(word, segments)?, is_in_string));
+                let placeholder = Placeholder::parse(word, segments)?;
+                parts.push(Part::Placeholder { placeholder, is_in_string });
             }
             rest = &rest[word.len() + "{}".len()..];
         }
@@ -168,7 +174,7 @@ impl Template {
                     filled += text;
                     continue;
                 }
-                Part::Placeholder(placeholder, is_in_string) => (placeholder, *is_in_string),
+                Part::Placeholder { placeholder, is_in_string } => (placeholder, *is_in_string),
             };
 
             let value = placeholder.value(fresh, fields);

@@ -30,6 +30,7 @@ fn accumulates(path: &str, before: &Expected, after: &Expected) -> bool {
     path != STATUS && (is_added || is_number(before) && is_number(after))
 }
 
+/// One account for each write, in the order of the visit.
 pub(super) fn open(lesson: &Lesson) -> Vec<Account> {
     let account = |(request, write): (usize, usize)| {
         let showing = lesson.model.reads.iter().filter(|(_, read)| read.shows(write));
@@ -46,11 +47,11 @@ pub(super) fn open(lesson: &Lesson) -> Vec<Account> {
         fields.sort();
         fields.dedup();
 
-        // A half of a write can be told from none and from all of it only by two of its effects.
         let mut noticed = Vec::new();
         if !shown_by.is_empty() {
             noticed.push(WriteFault::Lost);
         }
+        // Half a write can be told from none and from all of it only by two of its effects.
         if fields.len() > 1 {
             noticed.push(WriteFault::HalfDone);
         }

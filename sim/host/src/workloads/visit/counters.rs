@@ -160,10 +160,9 @@ impl Counter {
 
         let (first_write, _) = self.steps.first_key_value().expect("a visit moves it");
         let mut failure = Failure::new(&plan.label(*first_write), &self.name(), fact);
-        failure
-            .request
-            .exchanges
-            .extend(view[&self.read].transcript.iter().map(|read| read.shown(ExchangeRole::Read)));
+        if let Some(read) = &view[&self.read].transcript {
+            failure.request.exchanges.push(read.shown(ExchangeRole::Read));
+        }
         Some(Deviation { check, is_short, failure })
     }
 }
@@ -183,7 +182,7 @@ pub(super) async fn read(server: &Server<'_>, lesson: &Lesson) -> Vec<Option<f64
     lesson.counters.iter().map(|counter| counter.value(&view)).collect()
 }
 
-/// The same, but by only the reads that have those numbers.
+/// Like [`read`], but sends only the reads that show a counter.
 pub(super) async fn read_directly(server: &Server<'_>, lesson: &Lesson) -> Vec<Option<f64>> {
     let state = State::after(lesson.plan.writes().len());
     let reads: Vec<usize> = lesson.counters.iter().map(|counter| counter.read).collect();
@@ -245,6 +244,8 @@ pub(super) async fn learn(
         counters.retain_mut(|counter| {
             let Some(now) = counter.value(&view) else { return false };
             let moved = now - std::mem::replace(&mut counter.start, now);
+
+            // What the steps of the earlier writes do not explain is the step of this visit's last write.
             let step = moved - counter.steps.values().sum::<f64>();
 
             if length > 0 && !is_near(step, 0.0) {

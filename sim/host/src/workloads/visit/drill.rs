@@ -16,7 +16,7 @@ const RETRY_AFTER: Duration = Duration::from_millis(500);
 const RETRIES_MAX: u32 = 3;
 
 /// A visit of the drill that has sent a write. Its times are those of the drill.
-pub(super) struct Abandoned {
+pub(super) struct DrillVisit {
     pub(super) session: Session,
     pub(super) began_at: Instant,
     pub(super) acknowledged: Vec<SentWrite>,
@@ -32,12 +32,16 @@ pub(super) struct SentWrite {
     pub(super) attempts: Vec<Transcript>,
 }
 
-impl Abandoned {
+impl DrillVisit {
     /// The states that it may be in. The last one is the furthest.
     pub(super) fn states(&self) -> Vec<State> {
         let writes = self.acknowledged.len();
-        let whole = self.unknown.as_ref().map(|_| State { writes: writes + 1, lost_answer: true });
-        [State::after(writes)].into_iter().chain(whole).collect()
+
+        let mut states = vec![State::after(writes)];
+        if self.unknown.is_some() {
+            states.push(State { writes: writes + 1, lost_answer: true });
+        }
+        states
     }
 
     pub(super) fn furthest(&self) -> State {
@@ -75,11 +79,12 @@ impl Abandoned {
 }
 
 /// Plays one visit until it ends, a write has an unknown outcome, or the drill is over. `None` if it has sent no write.
-pub(super) async fn visit(server: &Server<'_>, lesson: &Lesson) -> Option<Abandoned> {
+pub(super) async fn visit(server: &Server<'_>, lesson: &Lesson) -> Option<DrillVisit> {
     let plan = &lesson.plan;
     let io = server.io;
     let session = server.begin_session(plan);
-    let mut visit = Abandoned { session, began_at: io.drill_time(), acknowledged: Vec::new(), unknown: None };
+    let mut visit =
+        DrillVisit { session, began_at: io.drill_time(), acknowledged: Vec::new(), unknown: None };
 
     for (index, request) in plan.requests.iter().enumerate() {
         if io.is_drill_over() {
@@ -98,7 +103,7 @@ pub(super) async fn visit(server: &Server<'_>, lesson: &Lesson) -> Option<Abando
         pause(server, server.every).await;
     }
 
-    (!visit.acknowledged.is_empty() || visit.unknown.is_some()).then_some(visit)
+    if visit.acknowledged.is_empty() && visit.unknown.is_none() { None } else { Some(visit) }
 }
 
 /// Pauses between two requests. Several users pause longer, so that together they make the load of one. A request takes far less time
@@ -115,7 +120,7 @@ pub(super) async fn pause(server: &Server<'_>, time: Duration) {
     io.idle(time + Duration::from_micros(ends_us.next_multiple_of(beat_us) - ends_us)).await;
 }
 
-/// Later requests can do without the answer to a read, unless they take a value from it.
+/// Returns whether the visit can go on. Later requests can do without the answer to a read, unless they take a value from it.
 async fn read(server: &Server<'_>, lesson: &Lesson, session: &mut Session, index: usize) -> bool {
     let mut next = session.clone();
     let step = next.step(server, &lesson.plan, index).await;
@@ -133,7 +138,7 @@ async fn read(server: &Server<'_>, lesson: &Lesson, session: &mut Session, index
 }
 
 /// Returns whether the write was acknowledged.
-async fn write(server: &Server<'_>, lesson: &Lesson, visit: &mut Abandoned, index: usize) -> bool {
+async fn write(server: &Server<'_>, lesson: &Lesson, visit: &mut DrillVisit, index: usize) -> bool {
     let io = server.io;
     let account = &lesson.accounts[visit.acknowledged.len()];
     assert_eq!(account.request, index, "a visit ends at its first write that is not acknowledged");

@@ -137,8 +137,10 @@ impl Plan {
         let is_related = found.first().is_some_and(|(_, source)| source.noun == number.noun);
         number.is_guess = number.is_id && !is_related;
         number.options = found.iter().take(SOURCES_MAX).map(|(origin, _)| Some(*origin)).collect();
+        // The recorded number is the last resort for what seems to be an id, and the first choice for any other number.
         number.options.insert(if number.is_id || is_related { number.options.len() } else { 0 }, None);
 
+        // The user's `carry` decides. Otherwise the search does, then an earlier decision, and then the likeliest option.
         let of_user = carry
             .and_then(|carry| found.iter().find(|(origin, source)| is_source_of(carry, *origin, source)));
         let key = (number.noun.clone(), number.digits.clone());
@@ -224,7 +226,7 @@ impl Plan {
             format!("`{name}` from {}", requests.join(" or "))
         };
         let all: Vec<String> = origins.iter().map(describe).collect();
-        (!all.is_empty()).then(|| all.join(", "))
+        if all.is_empty() { None } else { Some(all.join(", ")) }
     }
 
     /// The choices that give some numbers of a request other sources.
@@ -258,7 +260,9 @@ impl Plan {
             let carried = kept.iter().filter(|(number, _)| Some(number.name.as_str()) != spared);
             let mut choices = self.choices.clone();
             choices.sources.extend(carried.clone().map(|(number, origin)| (number.slot, Some(*origin))));
-            all.extend((carried.count() > 1).then_some(choices));
+            if carried.count() > 1 {
+                all.push(choices);
+            }
         }
         all
     }

@@ -20,6 +20,7 @@ use crate::workloads::io::Failure;
 
 /// How long a read may lag behind the writes of its own visit.
 const LAG_MAX: Duration = Duration::from_secs(15);
+/// How much of an answer a message quotes.
 const QUOTED_MAX: usize = 160;
 
 /// A request that does not go as it was recorded.
@@ -38,9 +39,9 @@ pub(super) enum MismatchKind {
     Refused,
     /// The answer lacks a value that a later request needs.
     LacksValue,
-    /// The same, because a list has become longer than a page.
+    /// The answer lacks such a value because a list has become longer than a page.
     OffPage,
-    /// The same, because the answer has two values that could be meant.
+    /// The answer has two values that could be the one that a later request needs.
     Ambiguous,
     /// The answer lacks so many of the visit's names.
     LacksNames(usize),
@@ -58,7 +59,7 @@ pub(super) enum Names {
 /// A visit without faults.
 pub(super) struct Played {
     pub(super) session: Session,
-    /// The same without the answer to its last write.
+    /// The session as it would be if the answer to its last write had been lost.
     pub(super) unanswered: Option<Session>,
     pub(super) answers: Vec<Reading>,
     pub(super) writes: Vec<Transcript>,
@@ -215,7 +216,10 @@ pub(super) fn compare(
             Names::Nowhere => false,
         };
         let missing = if expects_names { missing_names(plan, index, session, response) } else { Vec::new() };
-        (MismatchKind::LacksNames(missing.len()), format!("gets an answer without {:?}", missing.first()?))
+        if missing.is_empty() {
+            return None;
+        }
+        (MismatchKind::LacksNames(missing.len()), format!("gets an answer without {:?}", missing[0]))
     };
     Some((kind, how + &quote(response)))
 }
@@ -269,6 +273,8 @@ fn is_full_page(response: &Response, recorded: &Response, session: &Session) -> 
         let text: String = response.text().split_whitespace().chain(response.headers.all("link")).collect();
         NEXT_PAGE.iter().any(|marker| text.contains(marker))
     };
+
+    // A length such as 10, 20 or 25 suggests a page size.
     let json = response.json().unwrap_or_default();
     let fields = json.as_object().into_iter().flat_map(|fields| fields.values());
     let has_round_length = fields

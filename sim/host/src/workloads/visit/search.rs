@@ -18,10 +18,13 @@ use super::reading::Reading;
 use super::recording::Recording;
 use super::session::{Server, Session};
 
+/// How many visits stop before each write.
 const SAMPLES_OF_A_STATE: usize = 2;
+/// How many visits are played to the end, including the [`FIRST_VISITS`].
 const COMPLETE_SAMPLES: usize = 5;
-/// The plans that are tried, and the further ones for a recording with many ids.
+/// How many plans a search tries.
 const PLANS_MAX: usize = 30;
+/// A search tries one more plan for each possible source of an id, up to this many.
 const PLANS_FOR_IDS_MAX: usize = 120;
 /// A plan that works this often has every value fresh that has to be.
 const FIRST_VISITS: usize = 2;
@@ -61,7 +64,7 @@ pub(super) async fn find_plan(
 ) -> Result<(Plan, Samples), String> {
     let (plan, samples) = working_plan(server, recording, keys).await?;
     let (plan, samples) = attach_objects(server, recording, plan, samples).await;
-    Ok(settle(plan, samples))
+    Ok(drop_refuted_rivals(plan, samples))
 }
 
 /// Carries the numbers that keep a visit's objects together, although its requests also succeed with the recorded ones.
@@ -112,6 +115,7 @@ async fn working_plan(
         }
 
         for choices in alternatives(&plan, &failure, names) {
+            // A plan that gives up verifying a read is tried even when the budget is spent.
             let gives_up = choices.unverified != plan.choices.unverified;
             if tried.contains(&choices) || tried.len() >= plans_max && !gives_up {
                 continue;
@@ -122,7 +126,8 @@ async fn working_plan(
             match sample(server, &other, names).await {
                 Ok(samples) => return Ok((other, samples)),
                 Err(later) if later.improves_on(&failure) => {
-                    (plan, failure) = (other, later);
+                    plan = other;
+                    failure = later;
                     continue 'improved;
                 }
                 Err(_) => {}
@@ -188,7 +193,7 @@ fn alternatives(plan: &Plan, failure: &Failure, names: Names) -> Vec<Choices> {
 }
 
 /// Drops the rivals that a sample has told from their variables.
-fn settle(mut plan: Plan, mut samples: Samples) -> (Plan, Samples) {
+fn drop_refuted_rivals(mut plan: Plan, mut samples: Samples) -> (Plan, Samples) {
     for (position, variable) in plan.variables.iter_mut().enumerate() {
         let has_differed = |rival: usize| {
             samples.sessions.iter().any(|(_, session)| session.differing_rivals.contains(&(position, rival)))
@@ -226,7 +231,9 @@ fn explain(plan: &Plan, Failure { mismatch, after }: &Failure) -> String {
     };
     let mut text = format!("does not work without faults: {}; {advice}", mismatch.describe(plan));
 
-    if let Some(sources) = plan.describe_sources(mismatch.request).filter(|_| mismatch.status().is_some()) {
+    if mismatch.status().is_some()
+        && let Some(sources) = plan.describe_sources(mismatch.request)
+    {
         text += &format!("; if it needs an id of an earlier answer, choose one with `carry`: {sources}");
     }
     text
@@ -268,9 +275,9 @@ async fn sample(server: &Server<'_>, plan: &Plan, first_names: Names) -> Result<
         samples.detached += played.detached;
         samples.answers.iter_mut().zip(played.answers).for_each(|(all, answer)| all.push(answer));
         samples.sessions.push((State::after(length), played.session));
-        samples
-            .sessions
-            .extend(played.unanswered.map(|it| (State { writes: length, lost_answer: true }, it)));
+        if let Some(unanswered) = played.unanswered {
+            samples.sessions.push((State { writes: length, lost_answer: true }, unanswered));
+        }
     }
     Ok(samples)
 }

@@ -27,7 +27,7 @@ impl Transcript {
         }
     }
 
-    /// The same, with the reason for a missing answer.
+    /// The [symptom](Self::symptom), or the reason why there was no answer.
     pub(super) fn outcome(&self) -> String {
         self.answer.as_ref().map_or_else(|why| why.text().to_owned(), |_| self.symptom())
     }

@@ -5,7 +5,7 @@ use std::cell::{Cell, RefCell};
 use firedrill::orchestrator::ClientCall;
 
 use super::counters;
-use super::drill::{self, Abandoned};
+use super::drill::{self, DrillVisit};
 use super::learn::{Lesson, SETTLED_AFTER};
 use super::model::{Difference, State};
 use super::play::{Names, advance, play};
@@ -16,8 +16,8 @@ use crate::workloads::io::{Mailbox, Notice, RaceOrder, RaceVerdict, Task, USERS_
 struct Users<'a> {
     server: &'a Server<'a>,
     lesson: &'a Lesson,
-    visits: RefCell<Vec<Abandoned>>,
-    /// How many are in the middle of a visit.
+    visits: RefCell<Vec<DrillVisit>>,
+    /// How many users are in the middle of a visit.
     busy: Cell<usize>,
     /// Whether visits that overlap leave each other alone. `None` until a step asks for several users.
     are_independent: Cell<Option<bool>>,
@@ -30,7 +30,7 @@ enum Experiment {
 }
 
 /// Plays visits until the drill is over. Returns those that have sent a write.
-pub(super) async fn work(server: &Server<'_>, lesson: &Lesson) -> Vec<Abandoned> {
+pub(super) async fn work(server: &Server<'_>, lesson: &Lesson) -> Vec<DrillVisit> {
     let users = Users {
         server,
         lesson,
@@ -82,13 +82,16 @@ impl Users<'_> {
 
     async fn experiment(&self) {
         let io = self.server.io;
+        // `None` keeps waiting, and `Some(None)` ends the loop.
         let next = |mailbox: &mut Mailbox| {
             if let Some(order) = mailbox.race.take() {
                 Some(Some(Experiment::Race(Box::new(order))))
             } else if mailbox.further_users > 0 && self.are_independent.get().is_none() {
                 Some(Some(Experiment::Independence))
+            } else if mailbox.is_drill_over {
+                Some(None)
             } else {
-                mailbox.is_drill_over.then_some(None)
+                None
             }
         };
 

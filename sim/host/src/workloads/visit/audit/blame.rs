@@ -15,7 +15,7 @@ impl Audit<'_> {
         format!("{} {}", self.lesson.plan.name(difference.read), difference.describe(&session.tag))
     }
 
-    /// A failure that is about this difference, and about a write with its number and its attempts.
+    /// The failure for a difference. `write` has the number of the write to blame, from 1, and its attempts.
     pub(super) fn failure(
         &self,
         difference: &Difference,
@@ -31,10 +31,9 @@ impl Audit<'_> {
         let mut failure = Failure::new(&self.lesson.plan.label(request), &symptom, fact);
         let attempts = write.into_iter().flat_map(|(_, attempts)| attempts);
         failure.request.exchanges.extend(attempts.map(|attempt| attempt.shown(ExchangeRole::Write)));
-        failure
-            .request
-            .exchanges
-            .push(ShownExchange { focus: session.tag.clone(), ..read.shown(ExchangeRole::Read) });
+
+        let shown_read = ShownExchange { focus: session.tag.clone(), ..read.shown(ExchangeRole::Read) };
+        failure.request.exchanges.push(shown_read);
         failure
     }
 
@@ -44,6 +43,7 @@ impl Audit<'_> {
         let furthest = visit.furthest();
         let from_acknowledged = self.differences(audited, State::after(visit.acknowledged.len()));
         let from_furthest = self.differences(audited, furthest);
+        assert!(!from_acknowledged.is_empty() && !from_furthest.is_empty(), "a view that fits is not blamed");
 
         let describe = |difference| self.describe(difference, &visit.session);
         let failure = |difference, write: Option<usize>, mut fact: String| {
@@ -75,7 +75,7 @@ impl Audit<'_> {
             let write = self.last_change(difference, visit.acknowledged.len());
 
             if write.is_some() || visit.unknown.is_none() {
-                // The deletion would have removed only one of the two.
+                // If an object was created twice, its deletion has removed only one of the copies.
                 let is_undeleted = difference.expected.values.is_empty();
                 let what = if is_undeleted {
                     "a lost deletion, or an object that was created twice"

@@ -46,9 +46,9 @@ impl Audit<'_> {
             let is_reliable =
                 audited.expired.is_empty() && self.is_complete.values().all(|is_complete| *is_complete);
             let is_absent = is_reliable && self.is_unknown_write_applied(audited) == Some(false);
-            steps.extend(
-                writes.next().map(|step| (step, if is_absent { Status::Absent } else { Status::Possible })),
-            );
+            if let Some(step) = writes.next() {
+                steps.push((step, if is_absent { Status::Absent } else { Status::Possible }));
+            }
         }
 
         let deletes = |step: &usize| plan.requests[*step].entry.request.method == "DELETE";

@@ -13,7 +13,7 @@ use crate::workloads::visit::play::{Names, play};
 use crate::workloads::visit::reading::STATUS;
 use crate::workloads::visit::transcript::Transcript;
 
-/// How long the objects of a twin get to appear in a list.
+/// How long the objects of a *twin*, a new visit that stops in the same state as an audited one, get to appear in a list.
 pub(super) const TWIN_SETTLES: Duration = Duration::from_secs(10);
 
 impl Audit<'_> {
@@ -41,10 +41,10 @@ impl Audit<'_> {
             }
 
             let differences = self.differences(audited, state);
-            let is_open =
+            let is_untested_list =
                 |it: &Difference| self.may_be_off_page(it) && !self.is_complete.contains_key(&it.read);
             let lists: BTreeSet<usize> =
-                differences.iter().filter(|it| is_open(it)).map(|it| it.read).collect();
+                differences.iter().filter(|it| is_untested_list(it)).map(|it| it.read).collect();
             let may_have_drifted =
                 differences.iter().any(|it| !self.is_written(it)) && !self.twins.contains(&state);
 

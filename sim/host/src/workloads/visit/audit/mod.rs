@@ -16,7 +16,7 @@ use firedrill_world::Duration;
 
 use self::sign_in::Repetition;
 use super::counters::{self, Counter, Resolved};
-use super::drill::{Abandoned, SentWrite};
+use super::drill::{DrillVisit, SentWrite};
 use super::learn::{Lesson, OLDEST_SAMPLE};
 use super::model::{Difference, State, View};
 use super::reading::{STATUS, TAG};
@@ -26,7 +26,7 @@ use crate::workloads::io::{CheckOrder, Failure, Judgement};
 
 /// A visit of the drill, with its latest view.
 struct Audited {
-    visit: Abandoned,
+    visit: DrillVisit,
     view: View,
     /// Whether it is older than the samples were, so that a token or an object may have expired.
     is_old: bool,
@@ -60,7 +60,7 @@ impl<'a> Audit<'a> {
     pub(super) fn new(
         server: &'a Server<'a>,
         lesson: &'a Lesson,
-        visits: Vec<Abandoned>,
+        visits: Vec<DrillVisit>,
         unsynced_for: Option<Duration>,
     ) -> Self {
         let unread = |visit| Audited {
@@ -97,7 +97,9 @@ impl<'a> Audit<'a> {
             return judgement;
         }
 
-        if !std::mem::replace(&mut self.is_audited, true) {
+        // One audit serves all further checks.
+        if !self.is_audited {
+            self.is_audited = true;
             self.audit(order).await;
         }
         if order.check == BuiltInCheck::CountEffects {
@@ -124,8 +126,8 @@ impl<'a> Audit<'a> {
         let mut visits = std::mem::take(&mut self.visits);
 
         let count = visits.len();
-        visits.retain(|audited| self.is_owed(&audited.visit));
-        let are_all_owed = visits.len() == count;
+        visits.retain(|audited| self.must_be_kept(&audited.visit));
+        let must_all_be_kept = visits.len() == count;
 
         for audited in &mut visits {
             audited.is_old =
@@ -163,12 +165,12 @@ impl<'a> Audit<'a> {
         let mut counters: Vec<&Counter> = self.lesson.counters.iter().collect();
         counters.retain(|counter| !suspects.iter().any(|write| counter.is_moved_by(*write)));
         if !counters.is_empty() && !self.failures.contains_key(&BuiltInCheck::NewVisit) {
-            self.audit_counters(&counters, order, are_all_owed).await;
+            self.audit_counters(&counters, order, must_all_be_kept).await;
         }
     }
 
     /// Whether the service has to keep the writes of a visit.
-    fn is_owed(&self, visit: &Abandoned) -> bool {
+    fn must_be_kept(&self, visit: &DrillVisit) -> bool {
         let io = self.server.io;
         let is_unsynced = |write: &SentWrite| {
             self.unsynced_for
@@ -180,20 +182,21 @@ impl<'a> Audit<'a> {
         !visit.acknowledged.iter().any(is_unsynced) && !may_have_lost_key
     }
 
-    async fn audit_counters(&mut self, counters: &[&Counter], order: CheckOrder, are_all_owed: bool) {
+    async fn audit_counters(&mut self, counters: &[&Counter], order: CheckOrder, must_all_be_kept: bool) {
         let server = self.server;
         let lesson = self.lesson;
         let io = server.io;
         let give_up =
             |name: String, why: &str| io.warn(format!("the shared number `{name}` is not judged: {why}"));
 
-        if !order.is_alone || !are_all_owed || server.has_replayed_race.get() {
+        if !order.is_alone || !must_all_be_kept || server.has_replayed_race.get() {
             let why = if order.is_alone {
                 "some writes may be lost"
             } else {
                 "other clients or commands may move it too"
             };
-            return counters.iter().for_each(|counter| give_up(counter.name(), why));
+            counters.iter().for_each(|counter| give_up(counter.name(), why));
+            return;
         }
 
         let resolved = self.resolve_unknown_writes();
@@ -230,18 +233,22 @@ impl<'a> Audit<'a> {
             if let Some(is_applied) = self.is_unknown_write_applied(audited) {
                 let request = self.lesson.accounts[audited.visit.acknowledged.len()].request;
                 let counts = resolved.entry(request).or_default();
-                *if is_applied { &mut counts.applied } else { &mut counts.absent } += 1;
+                if is_applied {
+                    counts.applied += 1;
+                } else {
+                    counts.absent += 1;
+                }
             }
         }
         resolved
     }
 
-    /// `None` if the visit has no such write, or if its view does not tell.
+    /// `None` if the visit has no write with an unknown outcome, or if its view does not tell.
     fn is_unknown_write_applied(&self, audited: &Audited) -> Option<bool> {
         let [absent, applied] = audited.visit.states()[..] else { return None };
         let [fits_absent, fits_applied] =
             [absent, applied].map(|state| self.differences(audited, state).is_empty());
-        (fits_absent != fits_applied && audited.unreadable.is_none()).then_some(fits_applied)
+        if fits_absent == fits_applied || audited.unreadable.is_some() { None } else { Some(fits_applied) }
     }
 
     /// The reason, if no visit's data has been compared although some had to be.
@@ -258,7 +265,11 @@ impl<'a> Audit<'a> {
 
         let has_any_expired = self.visits.iter().any(|audited| !audited.expired.is_empty());
         let unreadable = self.visits.iter().find_map(|audited| audited.unreadable);
-        unreadable.or(has_any_expired.then_some("what the visits have read has expired"))
+        if unreadable.is_none() && has_any_expired {
+            Some("what the visits have read has expired")
+        } else {
+            unreadable
+        }
     }
 
     async fn read_again(&self, audited: &mut Audited) {
@@ -271,7 +282,7 @@ impl<'a> Audit<'a> {
         audited.unreadable.is_some() || states.any(|state| self.differences(audited, state).is_empty())
     }
 
-    /// Those without an explanation.
+    /// The differences between a visit's view and a state that have no innocent explanation, the most informative first.
     fn differences(&self, audited: &Audited, state: State) -> Vec<Difference> {
         let mut differences = self.lesson.model.differences(state, &audited.view);
         differences.retain(|it| {

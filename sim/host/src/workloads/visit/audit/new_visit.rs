@@ -14,9 +14,9 @@ use crate::workloads::visit::model::State;
 use crate::workloads::visit::play::{MismatchKind, Names, play};
 
 /// Why a new visit has not succeeded.
-enum Setback {
+enum VisitError {
     Failed(Failure),
-    /// It is no fault of the service.
+    /// The visit could not go on, through no fault of the service.
     NotJudged(String),
 }
 
@@ -28,12 +28,12 @@ impl Audit<'_> {
         loop {
             match self.try_new_visit(order.settles_within).await {
                 Ok(()) => break,
-                Err(Setback::NotJudged(why)) => {
+                Err(VisitError::NotJudged(why)) => {
                     io.warn(format!("new visits are not judged: {why}"));
                     return Judgement::Undecided;
                 }
-                Err(Setback::Failed(_)) if io.back_off(since, order.recovers_within).await => {}
-                Err(Setback::Failed(mut failure)) => {
+                Err(VisitError::Failed(_)) if io.back_off(since, order.recovers_within).await => {}
+                Err(VisitError::Failed(mut failure)) => {
                     let waited = time(order.recovers_within);
                     failure.fact =
                         format!("fails after the recovery: {}; it was tried for {waited}", failure.fact);
@@ -52,19 +52,19 @@ impl Audit<'_> {
         Judgement::Holds
     }
 
-    async fn try_new_visit(&self, settles_within: Duration) -> Result<(), Setback> {
+    async fn try_new_visit(&self, settles_within: Duration) -> Result<(), VisitError> {
         let Lesson { plan, model, .. } = self.lesson;
         let state = State::after(plan.writes().len());
 
         let played = play(self.server, plan, state.writes, Names::Nowhere).await.map_err(|mismatch| {
             let request = plan.name(mismatch.request);
             match mismatch.kind {
-                MismatchKind::OffPage => Setback::NotJudged(format!("the list of {request} is longer than a page")),
-                MismatchKind::Ambiguous => Setback::NotJudged(format!(
+                MismatchKind::OffPage => VisitError::NotJudged(format!("the list of {request} is longer than a page")),
+                MismatchKind::Ambiguous => VisitError::NotJudged(format!(
                     "the answer to {request} has two ids that were equal in the set-up; say in `carry` which one later requests take"
                 )),
                 MismatchKind::Refused | MismatchKind::LacksValue | MismatchKind::LacksNames(_) => {
-                    Setback::Failed(mismatch.failure(plan, mismatch.describe(plan)))
+                    VisitError::Failed(mismatch.failure(plan, mismatch.describe(plan)))
                 }
             }
         })?;
@@ -86,7 +86,7 @@ impl Audit<'_> {
                 );
                 let write = self.last_change(difference, state.writes);
                 let attempts = write.map(|write| (write, &played.writes[write - 1..write]));
-                return Err(Setback::Failed(self.failure(
+                return Err(VisitError::Failed(self.failure(
                     difference,
                     &played.session,
                     &view,

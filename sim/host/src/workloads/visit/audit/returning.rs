@@ -42,7 +42,10 @@ impl Audit<'_> {
             {
                 continue;
             }
-            let Some((state, mismatch)) = self.let_return(&mut audited, since, limit).await else { continue };
+            let Some((state, mismatch)) = self.retry_interrupted_write(&mut audited, since, limit).await
+            else {
+                continue;
+            };
 
             // An offer or a one-time code may have expired. A visit of the set-up in the same state is older still.
             let number = audited.visit.furthest().writes;
@@ -111,8 +114,8 @@ impl Audit<'_> {
         plan.requests[account.request].variables().any(is_lost)
     }
 
-    /// The refusal that remains at `limit`, with the state of the visit. `None` if the write succeeds, or need not.
-    async fn let_return(
+    /// Returns the refusal that remains at `limit`, with the state of the visit. `None` if the write succeeds, or need not.
+    async fn retry_interrupted_write(
         &mut self,
         audited: &mut Audited,
         since: Instant,
@@ -130,8 +133,8 @@ impl Audit<'_> {
                 return None;
             }
 
-            if mismatch.transcript.is_signed_out() && !std::mem::replace(&mut audited.has_tried_sign_in, true)
-            {
+            if mismatch.transcript.is_signed_out() && !audited.has_tried_sign_in {
+                audited.has_tried_sign_in = true;
                 let SignIn::Done(session) = self.sign_in(&audited.visit.session, acknowledged).await else {
                     return None;
                 };

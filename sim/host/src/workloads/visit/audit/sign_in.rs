@@ -36,12 +36,14 @@ pub(super) enum SignIn {
 }
 
 /// The writes among the first `count` that may begin a session, the latest first.
-fn entrances(plan: &Plan, count: usize) -> Vec<usize> {
+fn sign_in_candidates(plan: &Plan, count: usize) -> Vec<usize> {
     let is_password = |template: &Template| {
         template.part.role == Role::Field
             && template.substitutes.is_empty()
             && names_credential(&template.part.name)
     };
+
+    // The requests whose answers give a value that a header or a cookie carries, such as a token.
     let headers = plan.requests.iter().flat_map(|request| request.templates());
     let headers = headers.filter(|it| matches!(it.part.role, Role::Header | Role::Cookie));
     let given_by: Vec<usize> = headers
@@ -97,12 +99,13 @@ impl Audit<'_> {
         let plan = &self.lesson.plan;
         let mut outcome = SignIn::Unknown;
 
-        for write in entrances(plan, acknowledged) {
+        for write in sign_in_candidates(plan, acknowledged) {
             let repetition = self.repetition(write, State::after(acknowledged)).await;
             if !matches!(repetition, Repetition::KeepsView | Repetition::Refused) {
                 continue;
             }
 
+            // The account is gone if a sign-in fails, or if a second sign-up succeeds although it is normally refused.
             match (repetition, redo(server, plan, session, write).await) {
                 (Repetition::KeepsView, Ok(session)) => return SignIn::Done(session),
                 (Repetition::KeepsView, Err(_)) | (_, Ok(_)) => return SignIn::AccountLost,
@@ -115,10 +118,10 @@ impl Audit<'_> {
     pub(super) async fn excuse_lost_session(&mut self, audited: &mut Audited, order: CheckOrder) {
         let differences = self.differences(audited, State::after(audited.visit.acknowledged.len()));
         let mut reads = differences.iter().filter_map(|it| audited.view[&it.read].transcript.as_ref());
-        if !reads.any(|read| read.is_signed_out()) || std::mem::replace(&mut audited.has_tried_sign_in, true)
-        {
+        if !reads.any(|read| read.is_signed_out()) || audited.has_tried_sign_in {
             return;
         }
+        audited.has_tried_sign_in = true;
 
         let io = self.server.io;
         match self.sign_in(&audited.visit.session, audited.visit.acknowledged.len()).await {

@@ -83,7 +83,7 @@ pub(super) struct Judge<'a> {
     reads_after: Duration,
     /// The outcome of each serial order, by the request that comes first.
     serial: [Rc<Outcome>; 2],
-    /// The other serial trials that have been played.
+    /// The other serial trials that have been played. `None` if the run has ended in one.
     played: RefCell<Vec<(Trial, Option<Rc<Outcome>>)>>,
 }
 
@@ -286,6 +286,7 @@ impl<'a> Judge<'a> {
         values.any(|(own, other)| are_unrelated(own, other))
     }
 
+    /// Plays a serial trial, unless its outcome is known already.
     async fn play_once(&self, trial: Trial) -> Option<Rc<Outcome>> {
         if let Order::Serial(first) = trial.order
             && trial == self.trial(trial.order)
@@ -331,10 +332,11 @@ impl<'a> Judge<'a> {
             })
         };
         let are_accepted = outcome.answers.iter().flatten().all(|answer| answer.fate == Fate::Accepted);
-        (are_accepted && !self.serial.iter().any(has_same_facts)).then(|| {
-            format!(
-                "in the race of {pair}, the answers differ from those that the two requests get one after the other, in either order; no read shows any harm"
-            )
-        })
+        if !are_accepted || self.serial.iter().any(has_same_facts) {
+            return None;
+        }
+        Some(format!(
+            "in the race of {pair}, the answers differ from those that the two requests get one after the other, in either order; no read shows any harm"
+        ))
     }
 }

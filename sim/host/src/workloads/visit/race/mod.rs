@@ -113,15 +113,15 @@ pub(super) async fn play<'a>(
 /// The position of a request in the visit.
 fn find(plan: &Plan, NamedRequest { label, nth }: &NamedRequest) -> Result<usize, String> {
     let labels: Vec<String> = (0..plan.requests.len()).map(|index| plan.label(index)).collect();
-    let namesakes: Vec<usize> = (0..labels.len()).filter(|index| labels[*index] == *label).collect();
+    let matching: Vec<usize> = (0..labels.len()).filter(|index| labels[*index] == *label).collect();
 
-    if namesakes.is_empty() {
+    if matching.is_empty() {
         let known = Vec::from_iter(BTreeSet::from_iter(labels)).join("`, `");
         return Err(format!("the visit has no request `{label}`; write one of `{known}`"));
     }
-    let found = namesakes.get(*nth as usize - 1).copied();
+    let found = matching.get(*nth as usize - 1).copied();
     found.ok_or_else(|| {
-        let count = namesakes.len();
+        let count = matching.len();
         format!("the step names `{label}` number {nth}, but the last one in the visit is number {count}")
     })
 }
@@ -142,7 +142,10 @@ async fn try_interleavings(pair: &Pair<'_>, findings: &mut Findings) {
         Ok(judge) => judge,
         // A service with sticky sessions refuses the request on another replica, and has been tried on one.
         Err(_) if findings.interleavings > 0 => return,
-        Err(why) => return findings.verdict = RaceVerdict::Unplayable(why),
+        Err(why) => {
+            findings.verdict = RaceVerdict::Unplayable(why);
+            return;
+        }
     };
 
     let mut first_hold = None;
@@ -173,6 +176,7 @@ async fn try_interleavings(pair: &Pair<'_>, findings: &mut Findings) {
         }
     }
 
+    // No trial was concurrent, as the other request always waited. If it waited for a deliberate lock, the check still holds.
     if let (RaceVerdict::CannotOverlap(why), Some((held, point))) = (&mut findings.verdict, first_hold) {
         SERIALISED.clone_into(why);
         if serves_others(pair, held, point).await {

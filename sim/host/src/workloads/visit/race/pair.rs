@@ -97,8 +97,10 @@ impl<'a> Pair<'a> {
             [session.clone(), session]
         };
 
+        // The earlier write has been sent once already, and its second attempt must not look like a retry.
         if placement == Placement::Repeated {
-            sessions[usize::from(requests[1] == write)].renew_idempotency_keys(server);
+            let repeating = if requests[1] == write { Side::B } else { Side::A };
+            sessions[repeating.index()].renew_idempotency_keys(server);
         }
 
         if (0..2).any(|side| sessions[side].render(plan, requests[side]).is_none()) {
@@ -127,7 +129,7 @@ impl<'a> Pair<'a> {
         pair
     }
 
-    /// The same with a judged read in the place of one request.
+    /// This pair with a judged read in place of one request. `None` if that side's session can send no such read.
     pub(super) fn with_read_as(&self, side: Side) -> Option<Self> {
         let session = &self.sessions[side.index()];
         let mut reads = self.lesson.model.reads.keys().copied();

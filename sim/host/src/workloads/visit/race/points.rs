@@ -5,9 +5,11 @@ use crate::protocols::Access;
 
 /// Each point costs a copy of the run, both requests and all reads. A request of an ORM can have hundreds of steps.
 const POINTS_MAX: usize = 12;
-/// The points between two reads rarely matter. They fill a short list up to this length, and a longer one gets this many of them.
+/// The points between two reads rarely matter. They fill a short list up to this length.
 const FILLED_TO: usize = 8;
+/// A longer list still gets this many of those unlikely points, within [`POINTS_MAX`].
 const UNLIKELY_MIN: usize = 2;
+const _: () = assert!(FILLED_TO <= POINTS_MAX);
 
 pub(super) struct Points {
     pub(super) chosen: Vec<Point>,
@@ -50,6 +52,7 @@ pub(super) fn choose(steps: &[Step], offset: usize) -> Points {
     let likely = ranked.partition_point(|(rank, _)| *rank < Rank::Other);
     let count = (likely + UNLIKELY_MIN).clamp(FILLED_TO, POINTS_MAX);
 
+    // Points of a better rank than the first one left out are always chosen. The rest rotate, so that other seeds reach them all.
     let left_out = ranked.len().saturating_sub(count);
     if left_out > 0 {
         let (cut_rank, _) = ranked[count];

@@ -1,4 +1,4 @@
-//! Words a failed race, and puts the steps of its two requests side by side.
+//! Describes a failed race, and puts the steps of its two requests side by side.
 
 use std::rc::Rc;
 
@@ -14,6 +14,7 @@ use crate::workloads::io::{Failure, NO_ANSWER, NoAnswer};
 use crate::workloads::visit::reading::{STATUS, TAG, field_name};
 use crate::workloads::visit::transcript::Transcript;
 
+/// How much of a fact's values a message quotes.
 const QUOTED_MAX: usize = 60;
 /// Of the steps that one request takes in a row, so many are shown at the beginning, and as many at the end.
 const STEPS_AT_EACH_END: usize = 6;
@@ -89,7 +90,7 @@ impl Report<'_> {
                 ),
             },
             Anomaly::Reads(mismatches) => {
-                let facts = self.telling_facts(mismatches);
+                let facts = self.distinguishing_facts(mismatches);
                 let seen = self.describe_facts(&facts, self.outcome);
                 let when = match self.pair.revealing_write() {
                     Some(write) => format!("after the next `{}`,", self.pair.lesson.plan.label(write)),
@@ -101,7 +102,9 @@ impl Report<'_> {
     }
 
     /// As few facts as possible that tell the trial from each of these orders.
-    fn telling_facts<'m>(&self, mismatches: &'m [Mismatch]) -> Vec<&'m Fact> {
+    fn distinguishing_facts<'m>(&self, mismatches: &'m [Mismatch]) -> Vec<&'m Fact> {
+        assert!(!mismatches.is_empty(), "only reads that differ from a serial order have such facts");
+
         // With another status, all other facts of that read differ too. Else the visit's own names and fields say most.
         let has_name = |fact: &Fact| fact.values(&self.outcome.views).iter().any(|value| value.contains(TAG));
         let priority = |fact: &&Fact| match fact {
@@ -164,7 +167,7 @@ impl Report<'_> {
     }
 
     fn results(&self, mismatches: &[Mismatch]) -> Vec<RaceResult> {
-        let facts = if mismatches.is_empty() { Vec::new() } else { self.telling_facts(mismatches) };
+        let facts = if mismatches.is_empty() { Vec::new() } else { self.distinguishing_facts(mismatches) };
 
         let mut orders = vec![(self.order, self.outcome)];
         for first in Side::BOTH {
@@ -280,7 +283,9 @@ impl Report<'_> {
                 }
             }
             for side in [other, other.other()] {
-                shown.extend(answer_here(side).map(|answer| note(side, &format!("gets {}", answer.text))));
+                if let Some(answer) = answer_here(side) {
+                    shown.push(note(side, &format!("gets {}", answer.text)));
+                }
             }
 
             // An embedded database takes several locks for each statement.
@@ -319,6 +324,7 @@ fn abridged(steps: Vec<RaceStep>) -> Vec<RaceStep> {
     let mut shown = Vec::new();
     for run in distinct.chunk_by(|one, other| one.side == other.side && !one.is_stale && !other.is_stale) {
         let left_out = run.len().saturating_sub(2 * STEPS_AT_EACH_END);
+        // The note takes a line itself, so leaving out one step would save nothing.
         if left_out < 2 {
             shown.extend_from_slice(run);
             continue;

@@ -17,7 +17,7 @@ use crate::workloads::visit::reading::Reading;
 use crate::workloads::visit::session::{Route, Session};
 use crate::workloads::visit::transcript::Transcript;
 
-/// Moves every timestamp that has whole seconds.
+/// The delay of a shifted trial. It exceeds a second, so that even timestamps in whole seconds differ.
 const SHIFT: Duration = Duration::from_millis(1_100);
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -95,7 +95,7 @@ pub(super) struct Answer {
 /// What the reads show.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Views {
-    /// Those of each side, by the position of the read. The two requests may have created an object each.
+    /// The facts that each side reads, by the position of the read. The two requests may have created an object each.
     pub(super) sides: [BTreeMap<usize, Facts>; 2],
     /// The numbers that all visits share, by the position of their counter.
     pub(super) counters: Vec<Vec<String>>,
@@ -165,7 +165,7 @@ impl Outcome {
         })
     }
 
-    /// The same with the names of the two requests exchanged.
+    /// This outcome with the names of the two requests exchanged.
     pub(super) fn mirrored(mut self) -> Self {
         self.answers.reverse();
         self.views.sides.reverse();
@@ -197,7 +197,7 @@ impl Pair<'_> {
         let flight =
             Flight { pair: self, sessions: RefCell::new(self.sessions.clone()), answers: RefCell::default() };
         self.order.interleaving.begin(trial.order.point());
-        let held = flight.fly(trial.order).await;
+        let held = flight.send_in_order(trial.order).await;
 
         let steps = self.order.interleaving.end();
         let mut outcome = Outcome { answers: flight.answers.take(), steps, held, ..Outcome::default() };
@@ -234,7 +234,8 @@ impl Pair<'_> {
         let has_two_visits = self.order.race.has_two_visits;
 
         // A request that is refused here is missing in the reads, unless the serial order has refused it too.
-        for session in &mut sessions[..1 + usize::from(has_two_visits)] {
+        let visits = if has_two_visits { 2 } else { 1 };
+        for session in &mut sessions[..visits] {
             for index in self.last_write() + 1..=revealing {
                 if session.render(&self.lesson.plan, index).is_some() {
                     session.step(self.server, &self.lesson.plan, index).await;
@@ -290,7 +291,7 @@ fn without_sequences(mut facts: Facts) -> Facts {
 }
 
 impl Flight<'_> {
-    async fn fly(&self, order: Order) -> Option<Held> {
+    async fn send_in_order(&self, order: Order) -> Option<Held> {
         let usual = self.pair.server.patience;
         // A request that waits for a lock is slow, but is no hang unless it outlasts the time for recovery.
         let contended = self.pair.order.recovers_within;
@@ -328,7 +329,12 @@ impl Flight<'_> {
         let held = Cell::new(None);
 
         let release = async {
-            let Some(lane) = interleaving.held_lane() else { return interleaving.release() };
+            let Some(lane) = interleaving.held_lane() else {
+                // The request has ended without reaching its point, which must not stay armed for the other one.
+                interleaving.release();
+                return;
+            };
+
             let since = io.now();
             io.print(format!("{} is held", side.name()));
             io.sleep_unless(limit, || has_ended(side.other())).await;
