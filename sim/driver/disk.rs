@@ -97,12 +97,13 @@ impl Drive {
         matches!(self.health, DiskHealth::Unsynced(_))
     }
 
-    /// Returns the task that has waited for the disk.
+    /// Returns the task that was waiting for the disk, which the caller has to wake.
     pub(crate) fn set_health(&mut self, health: DiskHealth, fault: FaultId) -> Option<Waker> {
         let was_lying = self.is_lying();
         self.health = health;
         self.fault = Some(fault);
 
+        // The disk has reported these changes as synced. Once the fault is over, a power loss must not take them back.
         if was_lying && !self.is_lying() {
             self.files.values_mut().for_each(|file| file.changes.clear());
             self.make_names_durable();
@@ -110,7 +111,7 @@ impl Drive {
         self.stalled.take()
     }
 
-    /// Returns the fault by which synced data is lost.
+    /// Rolls back what is not durable. If the disk has lied about its syncs and had such changes, returns the fault that made it lie.
     pub(crate) fn lose_power(&mut self) -> Option<FaultId> {
         let is_lying = self.is_lying();
         let has_changes =
@@ -213,7 +214,7 @@ impl SimulatedDisk {
         call(&mut self.world.lock().hosts[self.host.0].drive)
     }
 
-    /// The present fault of the disk has had an effect.
+    /// Records that the present fault of the disk has had an effect.
     fn mark_fault(&self) {
         if let Some(fault) = self.with_drive(|drive| drive.fault) {
             self.world.lock().faults.mark(fault);
@@ -221,7 +222,7 @@ impl SimulatedDisk {
     }
 
     /// Waits while the disk is stalled, and returns its latency.
-    async fn responds(&self) -> Duration {
+    async fn wait_while_stalled(&self) -> Duration {
         poll_fn(|context| {
             if let Some(latency) = self.with_drive(|drive| drive.health.latency()) {
                 return Poll::Ready(latency);
@@ -233,15 +234,17 @@ impl SimulatedDisk {
         .await
     }
 
-    /// Takes the time of a sync, and returns whether that has made anything durable.
-    async fn flushes(&self) -> bool {
-        let latency = self.responds().await;
+    /// Waits for as long as a sync takes. Returns false if the disk only pretends to have synced.
+    async fn flush(&self) -> bool {
+        let latency = self.wait_while_stalled().await;
         if !latency.is_zero() && self.with_drive(|drive| matches!(drive.health, DiskHealth::Answers(_))) {
             self.mark_fault();
         }
 
         self.world.sleep(self.host, latency).await;
-        self.responds().await;
+
+        // The disk may have stalled during the sleep.
+        self.wait_while_stalled().await;
         self.with_drive(|drive| !drive.is_lying())
     }
 }
@@ -264,14 +267,15 @@ impl Disk for SimulatedDisk {
             return self.with_drive(|drive| drive.write(name, offset, &bytes));
         }
 
+        // A full disk may still take the beginning of a write.
         self.mark_fault();
         self.with_drive(|drive| {
             let fitting = drive.next_seed().rng().between(0, (bytes.len() as u64).saturating_sub(1));
             drive.write(name, offset, &bytes[..index(fitting)])
         })?;
 
-        // A machine that tries again at once must not hold time still.
-        let latency = self.responds().await;
+        // The error takes time, or a machine that retries at once would keep simulated time from advancing.
+        let latency = self.wait_while_stalled().await;
         self.world.sleep(self.host, latency).await;
         Err(ErrorKind::StorageFull.into())
     }
@@ -281,7 +285,7 @@ impl Disk for SimulatedDisk {
     }
 
     async fn sync(&mut self, name: &'static str) -> io::Result<()> {
-        if self.flushes().await {
+        if self.flush().await {
             self.with_drive(|drive| drive.file(name).map(|file| file.changes.clear()))?;
         }
         Ok(())
@@ -306,7 +310,7 @@ impl Disk for SimulatedDisk {
     }
 
     async fn sync_directory(&mut self) -> io::Result<()> {
-        if self.flushes().await {
+        if self.flush().await {
             self.with_drive(Drive::make_names_durable);
         }
         Ok(())

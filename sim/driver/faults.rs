@@ -5,10 +5,10 @@ use firedrill_world::{Fault, FaultId, HostClock, HostIx, HostState, Instant, Mac
 
 use crate::messages::Filter;
 use crate::simulator::Turmoil;
-use crate::tcp::of_streams;
+use crate::tcp::without_message_faults;
 
 impl<M: Machine + 'static> Turmoil<M> {
-    /// Returns whether the fault has had its effect at once. Others are marked when something meets them.
+    /// Returns whether the fault has had its effect at once. Otherwise it is marked when it first affects a task, a packet or a write.
     pub(crate) fn inject_fault(
         &mut self,
         fault: &Fault,
@@ -56,11 +56,11 @@ impl<M: Machine + 'static> Turmoil<M> {
                 ways.iter().for_each(|(from, to)| self.world.lock().tcp.links.block(from.0, to.0, id))
             }
             Fault::Unblock(ref ways) => {
-                return ways
-                    .iter()
-                    .filter(|(from, to)| self.world.lock().tcp.links.unblock(from.0, to.0))
-                    .count()
-                    > 0;
+                let mut was_blocked = false;
+                for (from, to) in ways {
+                    was_blocked |= self.world.lock().tcp.links.unblock(from.0, to.0);
+                }
+                return was_blocked;
             }
             Fault::Corrupt(ref ways, rate_ppm) => {
                 ways.iter()
@@ -68,7 +68,7 @@ impl<M: Machine + 'static> Turmoil<M> {
             }
             Fault::Link(ref ways, ref spec) => {
                 for &(from, to) in ways {
-                    self.world.lock().tcp.links.set_rules(from.0, to.0, &of_streams(spec), id);
+                    self.world.lock().tcp.links.set_rules(from.0, to.0, &without_message_faults(spec), id);
                     self.bench.borrow_mut().messages.set_spec((from, to), spec, id);
                 }
             }
@@ -159,7 +159,7 @@ impl<M: Machine + 'static> Turmoil<M> {
         }
         self.processes[host.0].clock_faults.push(fault);
 
-        // The timers were set at the old rate.
+        // Timers are scheduled in true time, so each has to compute its moment again from the changed clock.
         for timer in world.take_timers(host) {
             world.wake(host, timer);
         }

@@ -48,8 +48,17 @@ pub(crate) struct Filter {
 
 struct Parcel<M: Machine> {
     message: M::Message,
-    /// Its end is the time at which the message is due.
+    /// `passage.ended` is the time at which the message is due.
     passage: Passage,
+}
+
+/// What a link does to one message.
+#[derive(Default)]
+struct LinkFaults {
+    is_lost: bool,
+    is_duplicated: bool,
+    /// `None` unless the message is reordered.
+    delay: Option<Duration>,
 }
 
 impl<M: Machine> Messages<M> {
@@ -102,7 +111,7 @@ impl<M: Machine> Messages<M> {
         self.link((from, to)).in_flight.push_back((number, passage));
     }
 
-    /// The driver delivers a message. Returns the time at which a delayed one is due.
+    /// Applies the faults of its link to a message that the driver has delivered. If it is delayed, returns the time at which it is due.
     pub(crate) fn receive(
         &mut self,
         now: Instant,
@@ -113,24 +122,7 @@ impl<M: Machine> Messages<M> {
     ) -> Option<Instant> {
         let passage = Passage { ended: now, ..self.take_in_flight(way, number) };
 
-        let Link { spec, fault, rng, .. } = &mut self.links[way.0.0][way.1.0];
-        let mut strikes = [false; 3];
-        let mut delay = Duration::ZERO;
-        let rates = [spec.loss_ppm, spec.duplicate_ppm, spec.reorder_ppm];
-        if rates != [0; 3] && M::frame_bytes(&message).is_some() {
-            let rng = rng.get_or_insert_with(|| {
-                self.seed.fork_index("from", way.0.0 as u64).fork_index("to", way.1.0 as u64).rng()
-            });
-            strikes = rates.map(|rate| rng.chance_ppm(rate));
-            delay = Duration::from_micros(
-                rng.between(0, micros(spec.latency_max).saturating_mul(REORDER_LATENCIES_MAX)),
-            );
-        }
-        if let Some(fault) = fault.filter(|_| strikes.contains(&true)) {
-            faults.mark(fault);
-        }
-
-        let [is_lost, is_duplicated, is_reordered] = strikes;
+        let LinkFaults { is_lost, is_duplicated, delay } = self.draw_faults(way, &message, faults);
         if is_lost {
             self.lose(passage);
             return None;
@@ -138,15 +130,40 @@ impl<M: Machine> Messages<M> {
 
         let copy = is_duplicated
             .then(|| Parcel { message: message.clone(), passage: Passage { copy: true, ..passage } });
-        let due = is_reordered.then(|| now.after(delay));
-        let original = Parcel { message, passage: Passage { ended: due.unwrap_or(now), ..passage } };
-        for parcel in std::iter::once(original).chain(copy) {
-            self.filter(parcel, faults);
+        let due = delay.map(|delay| now.after(delay));
+
+        self.filter(Parcel { message, passage: Passage { ended: due.unwrap_or(now), ..passage } }, faults);
+        if let Some(copy) = copy {
+            self.filter(copy, faults);
         }
         due
     }
 
-    /// Checks the driver's promise about order. The messages that this one has passed are lost.
+    fn draw_faults(&mut self, (from, to): Way, message: &M::Message, faults: &mut FaultLog) -> LinkFaults {
+        let Link { spec, fault, rng, .. } = &mut self.links[from.0][to.0];
+        let is_reliable = spec.loss_ppm == 0 && spec.duplicate_ppm == 0 && spec.reorder_ppm == 0;
+        if is_reliable || M::frame_bytes(message).is_none() {
+            return LinkFaults::default();
+        }
+
+        let rng = rng.get_or_insert_with(|| {
+            self.seed.fork_index("from", from.0 as u64).fork_index("to", to.0 as u64).rng()
+        });
+        let is_lost = rng.chance_ppm(spec.loss_ppm);
+        let is_duplicated = rng.chance_ppm(spec.duplicate_ppm);
+        let is_reordered = rng.chance_ppm(spec.reorder_ppm);
+        let delay_us = rng.between(0, micros(spec.latency_max).saturating_mul(REORDER_LATENCIES_MAX));
+
+        if let Some(fault) = *fault
+            && (is_lost || is_duplicated || is_reordered)
+        {
+            faults.mark(fault);
+        }
+        let delay = if is_reordered { Some(Duration::from_micros(delay_us)) } else { None };
+        LinkFaults { is_lost, is_duplicated, delay }
+    }
+
+    /// The driver delivers messages in order and at most once, so any earlier message that is still in flight has been lost.
     fn take_in_flight(&mut self, way: Way, number: u64) -> Passage {
         while let Some((earliest, passage)) =
             self.link(way).in_flight.pop_front_if(|(earliest, _)| *earliest <= number)
@@ -161,16 +178,20 @@ impl<M: Machine> Messages<M> {
         )
     }
 
+    /// Holds a message, drops it, or puts it into the inbox of its receiver.
     fn filter(&mut self, parcel: Parcel<M>, faults: &mut FaultLog) {
         let Passage { from, to, kind, ended, .. } = parcel.passage;
         let link = self.link((from, to));
 
         let mut matches = |how| {
-            let filters = link
-                .filters
-                .iter()
-                .filter(|filter| filter.how == how && filter.kind.is_none_or(|only| only == kind));
-            filters.map(|filter| faults.mark(filter.fault)).count() > 0
+            let mut has_matched = false;
+            for filter in &link.filters {
+                if filter.how == how && filter.kind.is_none_or(|only| only == kind) {
+                    faults.mark(filter.fault);
+                    has_matched = true;
+                }
+            }
+            has_matched
         };
 
         if matches(Sieve::Hold) {
@@ -196,7 +217,7 @@ impl<M: Machine> Messages<M> {
         Some((passage.from, message))
     }
 
-    /// A host has no machine to give its messages to.
+    /// Drops the messages for a host whose machine is gone.
     pub(crate) fn empty_inbox(&mut self, host: HostIx) {
         for parcel in std::mem::take(&mut self.inboxes[host.0]) {
             self.lose(parcel.passage);
@@ -213,7 +234,7 @@ impl<M: Machine> Messages<M> {
         self.link(way).filters.push(filter);
     }
 
-    /// Ends a filter, and lets go what no other one holds. Returns whether there was such a filter.
+    /// Removes a filter, and releases the messages that no other filter holds. Returns whether there was such a filter.
     pub(crate) fn remove_filter(
         &mut self,
         now: Instant,

@@ -16,8 +16,8 @@ use turmoil::net::{TcpListener, TcpStream};
 use crate::tcp::Socket;
 use crate::world::SharedWorld;
 
-/// When Linux first sends a SYN again.
-const SYN_AGAIN_AFTER: Duration = Duration::from_secs(1);
+/// How long Linux waits before it first retransmits a SYN.
+const SYN_RETRANSMISSION_TIMEOUT: Duration = Duration::from_secs(1);
 
 #[derive(Clone)]
 pub(crate) struct SimulatedNet {
@@ -58,7 +58,7 @@ impl Net for SimulatedNet {
         let peer =
             self.addresses.iter().position(|other| *other == address).ok_or(ErrorKind::HostUnreachable)?;
         let way = (self.host, HostIx(peer));
-        self.shake_hands(way).await?;
+        self.handshake(way).await?;
 
         let socket = {
             let mut world = self.world.lock();
@@ -71,20 +71,20 @@ impl Net for SimulatedNet {
 
 impl SimulatedNet {
     /// Never ends while the peer is unreachable. The driver has its own timeout.
-    async fn shake_hands(&self, (from, to): Way) -> io::Result<()> {
+    async fn handshake(&self, (from, to): Way) -> io::Result<()> {
         loop {
-            if self.crosses((from, to)).await {
+            if self.send_packet((from, to)).await {
                 let is_listening = self.world.lock().hosts[to.0].is_listening;
-                if self.crosses((to, from)).await {
+                if self.send_packet((to, from)).await {
                     return if is_listening { Ok(()) } else { Err(ErrorKind::ConnectionRefused.into()) };
                 }
             }
-            self.world.sleep(self.host, SYN_AGAIN_AFTER).await;
+            self.world.sleep(self.host, SYN_RETRANSMISSION_TIMEOUT).await;
         }
     }
 
-    /// Waits for one packet, and returns whether it has arrived.
-    async fn crosses(&self, way: Way) -> bool {
+    /// Sends one packet of a handshake, waits for its latency, and returns whether it has arrived.
+    async fn send_packet(&self, way: Way) -> bool {
         let (due, _) = self.world.lock().transmit(way, None);
         self.world.clone().sleep_until(self.host, move |_| due).await;
         self.world.lock().delivers(way)
@@ -138,6 +138,8 @@ impl Drop for SimulatedListener {
 impl Drop for OpenSocket {
     fn drop(&mut self) {
         let mut world = self.world.lock();
+
+        // The dial has ended before the peer accepted it.
         if world.tcp.backlog.get(&self.way) == Some(&self.socket) {
             world.tcp.backlog.remove(&self.way);
             world.abandon(self.socket);
@@ -155,6 +157,7 @@ impl AsyncRead for Stream {
         let OpenSocket { world, socket, .. } = &self.socket;
         let count = ready!(world.lock().poll_read(*socket, buffer.remaining(), context))?;
 
+        // turmoil already has these bytes, so one poll reads them. tokio's cooperative budget must not make that poll yield.
         let read = unconstrained(self.inner.read_exact(buffer.initialize_unfilled_to(count)));
         let read = pin!(read).poll(&mut Context::from_waker(Waker::noop()));
         assert!(

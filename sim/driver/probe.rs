@@ -26,7 +26,7 @@ pub(crate) struct Bench<M: Machine> {
     pub(crate) addresses: Arc<[SocketAddr]>,
     /// True time.
     pub(crate) now: Instant,
-    /// The call that is under way. It stays after a panic.
+    /// The call that is under way. It stays set after a panic, so that the report can name the host and its input.
     pub(crate) handling: Option<(HostIx, Trigger)>,
     pub(crate) panic: Option<Box<dyn std::any::Any + Send>>,
 }
@@ -43,13 +43,14 @@ pub(crate) struct Node<M: Machine> {
     pub(crate) requests: BTreeMap<RequestId, RequestId>,
     /// The events and the summary of its last call.
     pub(crate) effects: Effects<M>,
-    /// That call, until it is reported.
+    /// The last call, until the engine has reported it to the observer.
     pub(crate) call: Option<Call>,
 }
 
 pub(crate) struct Call {
     pub(crate) now: Now,
     pub(crate) trigger: Trigger,
+    /// Whether the machine was woken, and still asks for a wake-up that is already due.
     pub(crate) is_stuck: bool,
     /// The requests that it has answered, by the drill's ids.
     pub(crate) answered: Vec<RequestId>,
@@ -92,9 +93,11 @@ impl<M: Machine> Machine for Probe<M> {
                 let Some(input) = self.next_message(bench) else { return };
                 (Trigger::Deliver, input)
             }
-            Input::Wake => self
-                .next_message(bench)
-                .map_or((Trigger::Wake, Input::Wake), |input| (Trigger::Deliver, input)),
+            // `next_wake` also asks for a wake-up when a delayed, duplicated or released message is due.
+            Input::Wake => match self.next_message(bench) {
+                Some(input) => (Trigger::Deliver, input),
+                None => (Trigger::Wake, Input::Wake),
+            },
         };
         self.call(bench, now, trigger, effects, |machine, effects| machine.handle(now, input, effects));
     }

@@ -47,7 +47,7 @@ pub(crate) struct Process<M: Machine> {
     /// How many processes the host has had.
     pub(crate) boots: Rc<Cell<u32>>,
     pub(crate) responses: BTreeMap<RequestId, Response<M>>,
-    /// The clock faults that no input has met yet.
+    /// The clock faults since the last input. They have an effect only once the machine reads its clock with the next one.
     pub(crate) clock_faults: Vec<FaultId>,
 }
 
@@ -137,7 +137,7 @@ impl<M: Machine + 'static> Turmoil<M> {
         });
     }
 
-    /// turmoil has a new program for this host, which runs in the next step.
+    /// Records that turmoil has a new program for this host, which runs in the next step.
     pub(crate) fn note_start(&mut self, host: HostIx) {
         let process = &mut self.processes[host.0];
         process.is_up = true;
@@ -149,7 +149,7 @@ impl<M: Machine + 'static> Turmoil<M> {
         world.needs_step = true;
     }
 
-    /// The machine of a host is gone.
+    /// Drops the machine of a host, with its undelivered messages and open requests, and tells the observer.
     pub(crate) fn note_end(&mut self, host: HostIx, is_graceful: bool, observer: &mut dyn Observer<M>) {
         self.machines[host.0] = None;
 
@@ -206,7 +206,7 @@ impl<M: Machine + 'static> Turmoil<M> {
                 self.world.lock().faults.mark(fault);
             }
 
-            // The responses are those that came through the driver's handle.
+            // Responses are read from the driver's handle, so that the drill sees what a real caller would.
             for id in call.answered {
                 if let Some(mut response) = process.responses.remove(&id)
                     && let Poll::Ready(Ok(response)) = poll_once(&mut response)
@@ -316,7 +316,7 @@ impl<M: Machine + 'static> Simulator<M> for Turmoil<M> {
 
     fn request(&mut self, host: HostIx, request: M::Request) -> Option<RequestId> {
         let state = self.state(host);
-        if state == HostState::Down || state == HostState::Paused && !M::KEEPS_REQUESTS {
+        if state == HostState::Down || (state == HostState::Paused && !M::KEEPS_REQUESTS) {
             return None;
         }
         let handle = self.bench.borrow().nodes[host.0].handle.clone()?;

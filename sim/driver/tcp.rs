@@ -18,7 +18,7 @@ use crate::world::{Due, World};
 /// What the buffers of both kernels hold together before a write has to wait.
 const WINDOW_BYTES: usize = 256 << 10;
 /// The shortest retransmission timeout of Linux. It doubles with each attempt.
-const RETRANSMITS_AFTER: Duration = Duration::from_millis(200);
+const RTO_MIN: Duration = Duration::from_millis(200);
 
 /// One end of a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -54,11 +54,13 @@ struct End {
 
     /// Sent and not yet arrived, in order.
     in_flight: VecDeque<Segment>,
+    /// Whether the agenda has an entry for the first segment in flight.
     is_in_agenda: bool,
     /// Bytes that were written and that the peer has not read.
     window_used: usize,
     unacknowledged_since: Option<Instant>,
-    retransmits_after: Duration,
+    /// The current retransmission timeout.
+    rto: Duration,
     writer: Option<Waker>,
 
     /// Bytes that have arrived and were not read.
@@ -89,8 +91,8 @@ pub(crate) struct Accepted {
     pub(crate) corruption: Option<u64>,
 }
 
-/// The part of a link's behaviour that TCP does not hide.
-pub(crate) const fn of_streams(spec: &LinkSpec) -> LinkSpec {
+/// The part of a link's behaviour that TCP does not hide. [`messages`](crate::messages) applies the rest.
+pub(crate) const fn without_message_faults(spec: &LinkSpec) -> LinkSpec {
     LinkSpec { loss_ppm: 0, duplicate_ppm: 0, reorder_ppm: 0, ..*spec }
 }
 
@@ -101,7 +103,7 @@ const fn reversed((from, to): Way) -> Way {
 impl Tcp {
     pub(crate) fn new(hosts: usize, net: &LinkSpec, seed: &Seed) -> Self {
         Self {
-            links: Network::new(hosts, &of_streams(net), seed.fork("links")),
+            links: Network::new(hosts, &without_message_faults(net), seed.fork("links")),
             backlog: BTreeMap::new(),
             ends: BTreeMap::new(),
             connections: 0,
@@ -125,7 +127,7 @@ impl Tcp {
                 is_in_agenda: false,
                 window_used: 0,
                 unacknowledged_since: None,
-                retransmits_after: RETRANSMITS_AFTER,
+                rto: RTO_MIN,
                 writer: None,
                 readable: 0,
                 has_eof: false,
@@ -143,7 +145,8 @@ impl Tcp {
 }
 
 impl World {
-    /// When a packet that is sent now reaches its host, and how it is corrupted. Behind a cut, it meets that at once.
+    /// When a packet that is sent now reaches its host, and how it is corrupted. On a cut link it is due at once, and
+    /// [`Self::delivers`] then drops it.
     pub(crate) fn transmit(
         &mut self,
         (from, to): Way,
@@ -180,6 +183,7 @@ impl World {
 
         let bytes = end.quirks.portion(offered.min(room));
         end.window_used += bytes;
+        debug_assert!(end.window_used <= WINDOW_BYTES, "a write takes at most the room in the window");
 
         let flip = self.send(socket, Content::Bytes(bytes));
         if let Some((_, fault)) = flip {
@@ -211,6 +215,7 @@ impl World {
         end.readable -= bytes;
 
         let sender = self.tcp.end(socket.peer());
+        debug_assert!(bytes <= sender.window_used, "a byte counts against the window until it is read");
         sender.window_used -= bytes;
         if let Some(writer) = sender.writer.take() {
             let host = sender.way.0;
@@ -227,8 +232,9 @@ impl World {
         end.writer = None;
 
         if end.error.is_none() && !end.is_dead {
-            let farewell = if end.readable > 0 { Content::Reset } else { Content::Fin };
-            self.send(socket, farewell);
+            // Linux resets a connection that is closed with unread data.
+            let last_segment = if end.readable > 0 { Content::Reset } else { Content::Fin };
+            self.send(socket, last_segment);
         }
         self.remove_if_over(socket);
     }
@@ -297,14 +303,16 @@ impl World {
         let now = self.now;
         let end = self.tcp.end(socket);
         let first = end.in_flight.front_mut().expect("a segment was due");
+
+        // TCP never retransmits a reset, and a kernel without power retransmits nothing.
         if end.is_dead || first.content == Content::Reset {
             return end.in_flight.clear();
         }
 
         let gives_up_at = end.unacknowledged_since.get_or_insert(now).after(UNACKNOWLEDGED_MAX);
         first.is_lost = true;
-        first.due = now.after(end.retransmits_after).min(gives_up_at);
-        end.retransmits_after *= 2;
+        first.due = now.after(end.rto).min(gives_up_at);
+        end.rto *= 2;
     }
 
     fn retransmit(&mut self, socket: Socket) {
@@ -319,7 +327,7 @@ impl World {
         }
     }
 
-    /// Behind a cut of the way back, data arrives until its sender gives up on the acknowledgements.
+    /// If only the reverse direction is cut, data keeps arriving until its sender times out for lack of acknowledgements.
     fn acknowledge(&mut self, socket: Socket) {
         let now = self.now;
         let way = self.tcp.end(socket).way;
@@ -328,7 +336,7 @@ impl World {
         let end = self.tcp.end(socket);
         if is_acknowledged {
             end.unacknowledged_since = None;
-            end.retransmits_after = RETRANSMITS_AFTER;
+            end.rto = RTO_MIN;
         } else {
             end.unacknowledged_since.get_or_insert(now);
         }

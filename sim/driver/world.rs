@@ -15,10 +15,10 @@ use crate::tcp::{Socket, Tcp};
 /// The resolution of tokio's timers. Rounding to it also lets one step of turmoil serve all that is due in a millisecond.
 const TICK_US: u64 = 1_000;
 
-/// A place in the agenda.
-pub(crate) type Appointment = (Instant, u64);
+/// When an entry of the agenda is due, and a serial number that keeps the entries of one moment in order.
+pub(crate) type AgendaKey = (Instant, u64);
 
-/// The driver's tasks have to be `Send`, although a run has one thread.
+/// A run has one thread, but the driver's tasks have to be `Send`, so the world is behind a mutex.
 #[derive(Clone)]
 pub(crate) struct SharedWorld(Arc<Mutex<World>>);
 
@@ -31,8 +31,8 @@ pub(crate) struct World {
     pub(crate) needs_step: bool,
     /// Counts the steps of turmoil.
     pub(crate) step: u64,
-    agenda: BTreeMap<Appointment, Due>,
-    appointments: u64,
+    agenda: BTreeMap<AgendaKey, Due>,
+    next_serial: u64,
 }
 
 pub(crate) enum Due {
@@ -48,7 +48,7 @@ pub(crate) struct Host {
     pub(crate) drive: Drive,
     pub(crate) has_power: bool,
     pub(crate) is_listening: bool,
-    /// The fault that holds the process.
+    /// The fault that has paused the process.
     pub(crate) pause: Option<FaultId>,
     /// The tasks that a pause keeps from running.
     parked: Vec<Waker>,
@@ -81,15 +81,15 @@ pub(crate) const fn round_up(at: Instant) -> Instant {
 }
 
 impl World {
-    pub(crate) fn schedule(&mut self, at: Instant, due: Due) -> Appointment {
-        let appointment = (round_up(at).max(self.now), self.appointments);
-        self.appointments += 1;
-        self.agenda.insert(appointment, due);
-        appointment
+    pub(crate) fn schedule(&mut self, at: Instant, due: Due) -> AgendaKey {
+        let key = (round_up(at).max(self.now), self.next_serial);
+        self.next_serial += 1;
+        self.agenda.insert(key, due);
+        key
     }
 
-    pub(crate) fn cancel(&mut self, appointment: Appointment) {
-        self.agenda.remove(&appointment);
+    pub(crate) fn cancel(&mut self, key: AgendaKey) {
+        self.agenda.remove(&key);
     }
 
     /// When something happens next.
@@ -100,6 +100,7 @@ impl World {
     /// Moves time to a moment that is not after the [next](Self::next_moment), and does what is due then.
     pub(crate) fn advance_to(&mut self, moment: Instant) {
         assert!(self.now <= moment, "time does not go back");
+        debug_assert!(self.next_moment().is_none_or(|next| moment <= next), "time skips no work");
         self.now = moment;
 
         while let Some(entry) = self.agenda.first_entry()
@@ -180,30 +181,30 @@ impl SharedWorld {
             needs_step: false,
             step: 0,
             agenda: BTreeMap::new(),
-            appointments: 0,
+            next_serial: 0,
         })))
     }
 
-    /// The run of a machine that has panicked is still read for its report.
+    /// Ignores poisoning, because the report of a machine's panic still reads the world.
     pub(crate) fn lock(&self) -> MutexGuard<'_, World> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Sleeps until a moment of true time. That is computed again at each wake-up, since the rate of a clock may have changed.
     pub(crate) async fn sleep_until(self, host: HostIx, moment: impl Fn(&World) -> Instant) {
-        let mut timer = Timer { world: self, appointment: None };
+        let mut timer = Timer { world: self, key: None };
 
         poll_fn(|context| {
             let mut world = timer.world.lock();
             let moment = moment(&world);
 
             // A poll for another reason finds the timer still set.
-            let is_set = timer.appointment.is_some_and(|appointment| world.agenda.contains_key(&appointment));
+            let is_set = timer.key.is_some_and(|key| world.agenda.contains_key(&key));
             if moment <= world.now {
                 return Poll::Ready(());
             }
             if !is_set {
-                timer.appointment = Some(world.schedule(moment, Due::Wake(host, context.waker().clone())));
+                timer.key = Some(world.schedule(moment, Due::Wake(host, context.waker().clone())));
             }
             Poll::Pending
         })
@@ -216,16 +217,16 @@ impl SharedWorld {
     }
 }
 
-/// Most timeouts never fire, and each that stayed in the agenda would cost a step.
+/// Cancels its entry of the agenda when it is dropped. Most timeouts never fire, and each one left behind would cost a step.
 struct Timer {
     world: SharedWorld,
-    appointment: Option<Appointment>,
+    key: Option<AgendaKey>,
 }
 
 impl Drop for Timer {
     fn drop(&mut self) {
-        if let Some(appointment) = self.appointment {
-            self.world.lock().cancel(appointment);
+        if let Some(key) = self.key {
+            self.world.lock().cancel(key);
         }
     }
 }

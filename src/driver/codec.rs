@@ -27,7 +27,8 @@ pub trait Codec<M: Machine>: Send + Sync + 'static {
 /// Encodes with serde, in the compact [postcard](https://postcard.jamesmunns.com) format.
 ///
 /// The format has no field names. A type stays compatible with old logs and peers only if you add variants at the end of an enum, and
-/// change nothing else. Some changes, such as from `u64` to `i64`, give wrong values without any error. serde's attributes `flatten`, `untagged`, `tag` and `skip_serializing_if` do not work.
+/// change nothing else. Some changes, such as from `u64` to `i64`, give wrong values without any error. serde's attributes
+/// `flatten`, `untagged`, `tag` and `skip_serializing_if` do not work.
 #[derive(Debug, Clone, Copy)]
 pub struct Postcard;
 

@@ -9,7 +9,7 @@ use crate::error::Error;
 pub(crate) const NAME_BYTES_MAX: usize = 255;
 /// A shorter secret could be guessed from one recorded frame.
 const SECRET_BYTES_MIN: usize = 16;
-/// Lengths are sent in 32 bits.
+/// The most that `frame_bytes_max` may be. The length of a frame is sent in 32 bits.
 const FRAME_BYTES_LIMIT: usize = 1 << 30;
 
 /// The name of a node, its peers and its limits.

@@ -92,6 +92,8 @@ impl<M: Machine> Callers<M> {
     pub(crate) fn register(&mut self, caller: oneshot::Sender<M::Response>) -> RequestId {
         if self.waiting.len() >= self.sweep_at {
             self.waiting.retain(|_, caller| !caller.is_closed());
+
+            // Doubling keeps the cost of sweeps constant for each request.
             self.sweep_at = REQUESTS_WAITING.max(2 * self.waiting.len());
         }
 

@@ -22,8 +22,9 @@ use crate::wire::{self, FrameReader, HELLO_BYTES_MAX, Hello, Nonce};
 
 /// How long a new connection may take for its hello.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(5);
-/// How many connections may owe their hello beyond one for each peer. The oldest gives way, so silent ones keep nobody out.
-const STRANGERS_MAX: usize = 64;
+/// How many connections may be waiting for their hello, beyond one for each peer. A further one closes the oldest, so that silent
+/// connections cannot keep a peer out.
+const ANONYMOUS_MAX: usize = 64;
 /// An `accept` fails when the process is out of file descriptors, and would fail again at once.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(50);
 /// The least room for one read.
@@ -134,7 +135,7 @@ impl Inbound {
         let mut table = self.lock();
 
         table.anonymous.push_back(Arc::clone(&connection));
-        if table.anonymous.len() > STRANGERS_MAX + self.config.peers.len()
+        if table.anonymous.len() > ANONYMOUS_MAX + self.config.peers.len()
             && let Some(oldest) = table.anonymous.pop_front()
         {
             oldest.revoke();

@@ -36,7 +36,8 @@
 //! # Records
 //!
 //! `Persisted` with `Durable` follows the `fsync` that covers the record. A failed write, as on a full disk, is undone and reported as
-//! `Refused`, and so are the writes that the machine has made before it heard of that. A failed `fsync` ends [`Driver::run`] with an error, because a second one could succeed without writing anything.
+//! `Refused`, and so are the writes that the machine has made before it heard of that. A failed `fsync` ends [`Driver::run`] with an
+//! error, because a second one could succeed without writing anything.
 //!
 //! At a start, the driver reads the whole log into memory. It drops a torn tail and refuses other [damage](Error::Damaged). Use
 //! [`Effects::checkpoint`](firedrill_machine::Effects::checkpoint) to keep the log short.

@@ -21,8 +21,9 @@ use crate::wire::{self, CHALLENGE_BYTES, FrameWriter, Hello};
 const DIAL_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a peer may take for its challenge, or leave our send buffer full.
 const PEER_TIMEOUT: Duration = Duration::from_secs(5);
-/// The pause before the next dial doubles from the first of these to the second. A returning peer hears from us within the second.
+/// The first pause before a peer is dialled again. It doubles with each failure.
 const BACKOFF_MIN: Duration = Duration::from_millis(10);
+/// The longest such pause, within which a returning peer is dialled again.
 const BACKOFF_MAX: Duration = Duration::from_millis(250);
 /// How long a message outlives failed dials. That covers nodes which start together, and spares a returning one a backlog.
 const UNREACHABLE_AGE_MAX: Duration = Duration::from_secs(1);
@@ -67,6 +68,7 @@ impl Outbox {
     pub(crate) fn push(&self, now: Instant, message: Arc<[u8]>) -> bool {
         let cost = message.len() + OVERHEAD_BYTES;
         let mut queue = self.lock();
+        debug_assert!(!queue.is_closed, "the link may have ended, and would never send the message");
 
         let mut has_dropped = false;
         while queue.bytes + cost > self.bytes_max && queue.pop().is_some() {
@@ -84,7 +86,7 @@ impl Outbox {
         self.lock().pop()
     }
 
-    /// No further message comes. The task ends once it has written the others, or cannot reach the peer.
+    /// Announces that no further message comes. The task ends once it has written the queued ones, or cannot reach the peer.
     pub(crate) fn close(&self) {
         self.lock().is_closed = true;
         self.changed.notify_one();
@@ -103,6 +105,7 @@ impl Outbox {
         }
     }
 
+    /// After a failed dial, drops the messages that are too old, or all of them if the outbox is closed.
     fn expire(&self, now: Instant) {
         let mut queue = self.lock();
         while let Some((sent, _)) = queue.messages.front()

@@ -24,8 +24,10 @@ const NONCE_BYTES: usize = 16;
 const HEADER_BYTES: usize = 8;
 const TAG_BYTES: usize = 16;
 
+/// The magic, one byte each for the version and for whether there is a secret, and the nonce.
 pub(crate) const CHALLENGE_BYTES: usize = MAGIC.len() + 2 + NONCE_BYTES;
-pub(crate) const HELLO_BYTES_MAX: usize = 5 + 2 * NAME_BYTES_MAX;
+/// The sender's position, the length of its name, and two names.
+pub(crate) const HELLO_BYTES_MAX: usize = 4 + 1 + 2 * NAME_BYTES_MAX;
 
 pub(crate) type Nonce = [u8; NONCE_BYTES];
 

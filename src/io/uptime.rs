@@ -21,7 +21,7 @@ impl Uptime {
 
     /// The time since an earlier reading; none if the machine has restarted in between.
     pub fn since(&self, earlier: &Self) -> Option<Duration> {
-        self.span.checked_sub(earlier.span).filter(|_| self.boot_id == earlier.boot_id)
+        if self.boot_id == earlier.boot_id { self.span.checked_sub(earlier.span) } else { None }
     }
 }
 
@@ -76,8 +76,9 @@ mod suspension {
 
     /// Neither clock reads negative.
     fn nanos(time: Timespec) -> u64 {
-        let (seconds, nanos) = (u64::try_from(time.tv_sec), u64::try_from(time.tv_nsec));
-        seconds.unwrap_or(0).saturating_mul(1_000_000_000).saturating_add(nanos.unwrap_or(0))
+        let seconds = u64::try_from(time.tv_sec).unwrap_or(0);
+        let nanos = u64::try_from(time.tv_nsec).unwrap_or(0);
+        seconds.saturating_mul(1_000_000_000).saturating_add(nanos)
     }
 
     #[cfg(test)]

@@ -229,7 +229,7 @@ impl<M: Machine> Effects<M> {
 
 /// What an observer reads.
 impl<M: Machine> Effects<M> {
-    /// What it reported, in order.
+    /// The events that the machine has reported, in order.
     pub fn events(&self) -> &[M::Event] {
         &self.events
     }
@@ -271,7 +271,7 @@ impl<M: Machine> Effects<M> {
         }
     }
 
-    /// Forgets the call, once what it left is sent and written.
+    /// Resets the value for the next call. The caller has already taken the messages and the writes.
     #[doc(hidden)]
     #[inline]
     pub fn clear(&mut self) {

@@ -7,7 +7,7 @@ use crate::ids::{RequestId, Source, WriteId};
 use crate::simulation::{DiskHealth, FaultId, Vacancy};
 use crate::time::{Instant, Now};
 
-/// A process without I/O. What it does not need is `()`.
+/// A process without I/O. Use `()` for any associated type that it does not need.
 ///
 /// Most machines implement [`handle`](Self::handle), [`next_wake`](Self::next_wake) and [`frame_kind`](Self::frame_kind). Only the
 /// event simulator uses `HAS_WALL_TIMERS`, `corrupt`, `held`, `absent` and `refuse`, which model the host around a process.
@@ -42,7 +42,7 @@ pub trait Machine: Sized {
     #[doc(hidden)]
     fn update_record(_record: &Self::Record, _vacancy: Vacancy) {}
 
-    /// Takes one input and leaves what follows from it, due timers included.
+    /// Handles one input and any timers that are due, and leaves the resulting effects in `effects`.
     fn handle(&mut self, now: Now, input: Input<Self>, effects: &mut Effects<Self>);
 
     /// When to send [`Input::Wake`] at the latest, on the machine's monotonic clock. May move with every call.
@@ -51,18 +51,18 @@ pub trait Machine: Sized {
     }
 
     /// The operator asks the process to end: a `SIGTERM`. It runs on until it calls [`Effects::depart`], which it may do in a
-    /// later call; one that says nothing to it ends at once.
+    /// later call. By default it departs at once.
     fn stop(&mut self, _now: Now, effects: &mut Effects<Self>) {
         effects.depart();
     }
 
-    /// Bytes of the body when the message is a whole frame. `None` marks what holds a connection together:
-    /// it takes time and meets cuts, but loss, duplication, reordering, bandwidth and counts leave it alone.
+    /// The size of the body in bytes, if the message is a whole frame. `None` marks a control packet of a connection, which has latency
+    /// and is stopped by cuts, but is exempt from loss, duplication, reordering, bandwidth limits and statistics.
     fn frame_bytes(_message: &Self::Message) -> Option<usize> {
         Some(size_of::<Self::Message>())
     }
 
-    /// What a frame says in a word: for a record of the traffic, and for faults that act on one kind alone.
+    /// The kind of a message in one word, for the record of the traffic and for faults that act on one kind only.
     fn frame_kind(_message: &Self::Message) -> &'static str {
         "message"
     }
@@ -72,8 +72,8 @@ pub trait Machine: Sized {
         false
     }
 
-    /// What the host itself does with a message that reaches it while its process is held: kernels run on. Gives
-    /// back what waits for the process, which is delivered when it goes on.
+    /// Handles a message that reaches the host while its process is paused, as a kernel would. Returns the message to deliver when
+    /// the process resumes, if any.
     fn held(
         &mut self,
         _now: Now,

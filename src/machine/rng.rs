@@ -25,8 +25,9 @@ type Salt = Option<Arc<Salts>>;
 
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Salts {
-    /// Of a seed that has shared the beginning of its run with others.
+    /// Set by [`Seed::part`], when a run leaves the beginning that it has shared with other seeds.
     own: OnceLock<u64>,
+    /// Set by [`Seed::branch`].
     future: OnceLock<u64>,
 }
 
@@ -55,7 +56,7 @@ impl Seed {
         salts.fold(self.bytes, |bytes, salt| Self::from_bytes(bytes).fork_index("branch", *salt).bytes)
     }
 
-    /// A seed from a number: the number is what people paste.
+    /// A seed from a number, such as the one that `--seed` takes.
     pub fn from_u64(number: u64) -> Self {
         Self::from_bytes(Sha256::digest(number.to_be_bytes()).into())
     }
@@ -74,7 +75,8 @@ impl Seed {
         }
     }
 
-    /// The same for the run of seed `number`, which has been that of this seed so far. It can still branch.
+    /// From now on, all those generators draw the numbers of the run of seed `number`, which has shared this seed's run so far. Only the
+    /// first call counts, and the seed can still [branch](Self::branch).
     #[doc(hidden)]
     pub fn part(&self, number: u64) {
         if let Some(salt) = &self.salt {

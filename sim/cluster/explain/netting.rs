@@ -26,7 +26,7 @@ use crate::truth::world::World;
 const SESSIONS_MAX: usize = 4;
 /// How many versions of the store's node list are shown, the last ones.
 const LISTS_MAX: usize = 3;
-/// Stands in place of a node's name.
+/// Labels a line about the store, where other lines have the name of a node.
 const STORE: &str = "store";
 
 /// One step of a session, or one version of the node list.
@@ -93,10 +93,14 @@ impl NettingLog {
                 self.advance(transaction, session, format!("finishes the settlement of {session}"));
             }
             (Request::ListUnsettled { takes_turn: true, .. }, Answer::Unsettled(listed)) => {
-                self.sweeps.extend(host.map(|host| (host, (at, listed.len()))));
+                if let Some(host) = host {
+                    self.sweeps.insert(host, (at, listed.len()));
+                }
             }
             (Request::Credit { issued, .. }, _) => {
-                self.reports.extend(host.map(|host| (host, (at, *issued))));
+                if let Some(host) = host {
+                    self.reports.insert(host, (at, *issued));
+                }
             }
             _ => {}
         }
@@ -114,7 +118,7 @@ impl NettingLog {
         }
     }
 
-    /// A heartbeat of take-over has read this list, or written it.
+    /// Logs the node list that a heartbeat of take-over has read or written, if that list is new.
     pub(super) fn listed(&mut self, at: Instant, host: HostIx, list: &NodeList, is_written: bool) {
         if self.list.as_ref() == Some(list) {
             return;
@@ -138,9 +142,12 @@ impl NettingLog {
             };
 
             let mut lists = of_nodes(&|_, node, _| Some(names(node.netting()?.placement().nodes())));
-            lists.extend(self.list.as_ref().map(|list| {
-                says(STORE, format!("{} (version {})", names(list.placement.nodes()), list.version))
-            }));
+            if let Some(list) = &self.list {
+                lists.push(says(
+                    STORE,
+                    format!("{} (version {})", names(list.placement.nodes()), list.version),
+                ));
+            }
 
             let mut credits = of_nodes(&|host, node, config| self.credit_report(host, node, config));
             credits.extend(credited(scenario, store));

@@ -30,6 +30,9 @@ static DEFAULTS: LazyLock<Scenario> =
 
 const SAME_SETTINGS: Lack = "the same settings on all nodes";
 
+/// Fencing needs a majority, and a smaller cluster has none once a node is down.
+const FENCED_NODES_MIN: usize = 3;
+
 /// Where a drill takes its settings from.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum Source<'a> {
@@ -79,7 +82,7 @@ fn names(draw: &mut Draw, needs: &Needs, source: Source<'_>) -> Vec<String> {
     let mut fewest = *needs.nodes.start();
     let most = *needs.nodes.end();
     if matches!(source, Source::File(file) if file.hosts[0].issuance.as_ref().is_some_and(is_fenced)) {
-        fewest = fewest.max(3).min(most);
+        fewest = fewest.max(FENCED_NODES_MIN).min(most);
     }
 
     let count = match source {
@@ -99,6 +102,7 @@ fn hosts(draw: &mut Draw, template: &Template, names: &[String]) -> Vec<Host> {
     let issuer = electors[draw.index(electors.len())].clone();
 
     for (host, model) in hosts.iter_mut().zip(template.models.iter().cycle()) {
+        // A host keeps its name and its addresses, and takes everything else from the model.
         let ClusterConfig { node_id, bind_addr, advertise_addr, seed_peers, .. } = host.config.clone();
         let config = ClusterConfig { node_id, bind_addr, advertise_addr, seed_peers, ..model.config.clone() };
         *host = Host { name: host.name.clone(), id: host.id.clone(), config, ..model.clone() };
@@ -123,7 +127,7 @@ fn check_issuance(issuance: Option<&IssuanceConfig>, wanted: Issuing, nodes: usi
     let Some(issuance) = issuance else {
         return if wanted == Issuing::None { Ok(()) } else { Err("[config.issuance]") };
     };
-    let allows_fencing = nodes >= 3 && wanted != Issuing::Unfenced;
+    let allows_fencing = nodes >= FENCED_NODES_MIN && wanted != Issuing::Unfenced;
 
     match is_fenced(issuance) {
         _ if !issuance.failover && wanted != Issuing::None => Err("failover"),
@@ -201,7 +205,7 @@ fn of_file(file: &Scenario, needs: &Needs, nodes: usize) -> Result<(Template, De
     Ok((Template { models, seeds, electors }, deployment))
 }
 
-/// A cluster whose hosts all have the settings of this one, and each other as seeds.
+/// A cluster whose hosts all have the settings of `model`, and each other as seeds.
 fn uniform(model: Host, origin: Origin, needs: &Needs, nodes: usize) -> (Template, Deployment) {
     let deployment = Deployment {
         origin,
@@ -216,11 +220,15 @@ fn uniform(model: Host, origin: Origin, needs: &Needs, nodes: usize) -> (Templat
 
 fn defaults(draw: &mut Draw, needs: &Needs, nodes: usize) -> (Template, Deployment) {
     let mut model = DEFAULTS.hosts[0].clone();
-    model.issuance.take_if(|_| needs.issuance == Issuing::None);
-    model.netting.take_if(|_| needs.netting == Paying::None);
+    if needs.issuance == Issuing::None {
+        model.issuance = None;
+    }
+    if needs.netting == Paying::None {
+        model.netting = None;
+    }
 
     if let Some(issuance) = &mut model.issuance {
-        let may_be_fenced = needs.issuance == Issuing::Any && nodes >= 3;
+        let may_be_fenced = needs.issuance == Issuing::Any && nodes >= FENCED_NODES_MIN;
         if needs.issuance == Issuing::Fenced || (may_be_fenced && draw.one_in(2)) {
             issuance.fencing = Fencing::Majority;
         }
@@ -231,7 +239,7 @@ fn defaults(draw: &mut Draw, needs: &Needs, nodes: usize) -> (Template, Deployme
     uniform(model, Origin::Defaults, needs, nodes)
 }
 
-/// Turns on what a netting lacks by default. Credits have this many decimal places.
+/// Turns on the feature of netting that a promise needs. Credits get `places` decimal places.
 fn enable(netting: &mut NettingConfig, wanted: Paying, places: u8) {
     match wanted {
         Paying::None | Paying::Any => {}
@@ -239,8 +247,8 @@ fn enable(netting: &mut NettingConfig, wanted: Paying, places: u8) {
             netting.sweep.settle_older_than_ms.get_or_insert(2 * netting.epoch_max_age_ms);
         }
         Paying::Credits => {
-            let account = Account::new("wallet:treasury").expect("it is made by the rules");
-            let currency = Currency::new("ZEQ").expect("it is made by the rules");
+            let account = Account::new("wallet:treasury").expect("the name is valid");
+            let currency = Currency::new("ZEQ").expect("the code is valid");
             netting.credit = Some(CreditConfig { account, currency, places });
         }
     }

@@ -20,8 +20,10 @@ const MAGIC: &[u8; 8] = b"FDRILLOG";
 const VERSION: u32 = 1;
 
 const MARKER: u8 = 0xFD;
-const BATCH_HEAD_BYTES: usize = 17;
-const BATCH_TAIL_BYTES: usize = 9;
+/// The marker, the length and the checksum of the length.
+const BATCH_HEAD_BYTES: usize = 1 + 8 + 8;
+/// The checksum of the entries, and the marker.
+const BATCH_TAIL_BYTES: usize = 8 + 1;
 const BOOT_ENTRY: u8 = 1;
 const RECORD_ENTRY: u8 = 2;
 
@@ -209,6 +211,8 @@ impl<'a> Batches<'a> {
         const FOLLOWED: &str = "a batch has a wrong checksum, and later batches follow it";
 
         let available = self.file.len() - offset;
+
+        // A batch that is not short is torn only if one of its sectors is zeros. If its head is broken, that sector holds the head.
         let unwritten_before = match self.length_at(offset) {
             Some(length) => {
                 let whole = length.saturating_add((BATCH_HEAD_BYTES + BATCH_TAIL_BYTES) as u64);

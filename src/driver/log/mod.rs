@@ -121,7 +121,7 @@ impl<D: Disk> Log<D> {
         Ok(outcome(self.try_replace(records).await?))
     }
 
-    /// After the inner error the log is as it was. After the outer one it must not be used.
+    /// The inner error is a refused write, after which the log is as it was. After the outer error, the log must not be used.
     async fn try_append(&mut self, entries: &[Entry<'_>]) -> Result<io::Result<()>, Error> {
         let batch = format::batch(self.header.salt, self.length, entries);
         let batch_length = batch.len();
@@ -138,7 +138,7 @@ impl<D: Disk> Log<D> {
         Ok(Ok(()))
     }
 
-    /// As [`Self::try_append`].
+    /// Has the two kinds of error that [`Self::try_append`] has.
     async fn try_replace(&mut self, records: &[Vec<u8>]) -> Result<io::Result<()>, Error> {
         let header = Header { owner: self.header.owner.clone(), salt: self.salts.u64() };
         let mut entries = vec![Entry::Boot(self.boot)];

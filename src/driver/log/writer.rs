@@ -1,7 +1,7 @@
 //! The task that writes the log, and the driver's side of it.
 //!
-//! Invariants: writes complete in the order in which they were submitted. After a refused write, all those are refused too that the
-//! machine has submitted without knowing of it. So the log gets no gap that the machine has not chosen.
+//! Invariants: writes complete in the order in which they were submitted. After a refused write, every later write is refused too,
+//! until the machine has learned of the refusal. So the log gets no gap that the machine has not chosen.
 
 use std::collections::VecDeque;
 use std::task::{Context, Poll, ready};
@@ -128,6 +128,12 @@ async fn write_all(
         let mut submissions = waiting.drain(..).peekable();
 
         while let Some(Submission { change, generation }) = submissions.next() {
+            // Generations never fall, so by this bound all appends of a batch have the generation of its first.
+            debug_assert!(
+                generation <= first_accepted,
+                "the machine learns of a refusal only after this task"
+            );
+
             let mut count = 1;
             let written = match change {
                 _ if generation < first_accepted => Written::Refused,

@@ -1,4 +1,4 @@
-//! Which simulated databases are activated, and the votes of nodes for the others.
+//! Which simulated databases are activated, and the votes of nodes to activate a copy.
 
 use std::collections::BTreeSet;
 use std::sync::{Arc, Weak};
@@ -27,7 +27,7 @@ pub(super) struct Activations {
 struct Vote {
     instance: Instance,
     node: NodeId,
-    /// The vote ends when its node drops this, as a lock ends with its connection.
+    /// The vote ends when its node drops the session, as an advisory lock ends with its connection.
     session: Weak<()>,
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use firedrill_core::netting::names::{Account, Key, SessionId};
 use firedrill_core::time::Instant;
 
-use super::deadlines::{AFTERMATH, Deadlines};
+use super::deadlines::{CALL_FAILURE_WINDOW, Deadlines};
 use crate::engine::Database;
 use crate::scenario::engines::WALL_AT_START;
 use crate::scenario::model::{HostIx, StoreSpec, StoreState};
@@ -272,7 +272,7 @@ impl Causes {
         margin: Duration,
     ) -> bool {
         let own = &self.hosts[host.0];
-        let margin = margin + world.host(host).true_time(AFTERMATH);
+        let margin = margin + world.host(host).true_time(CALL_FAILURE_WINDOW);
         if [
             own.impaired,
             own.paused,

@@ -11,11 +11,11 @@ use crate::oracles::promises::settings::{HEARTBEAT, PATIENCE, Settings};
 use crate::oracles::promises::table::promise;
 
 /// How long after a fault a call may still fail. It can queue behind a request that times out, and the node then reconnects.
-pub(super) const AFTERMATH: Duration = PATIENCE.saturating_add(Duration::from_secs(2));
+pub(super) const CALL_FAILURE_WINDOW: Duration = PATIENCE.saturating_add(Duration::from_secs(2));
 /// How old a report of take-over can be when it takes effect, on a store that answers promptly.
 pub(super) const REPORT_AGE_MAX: Duration = HEARTBEAT.saturating_mul(6);
-/// The same on a store that is slow or fails, where a heartbeat can arrive after its sender has given up.
-pub(super) const LATE_REPORT_AGE_MAX: Duration = AFTERMATH.saturating_add(REPORT_AGE_MAX);
+/// How old such a report can be on a store that is slow or fails, where a heartbeat can arrive after its sender has given up.
+pub(super) const LATE_REPORT_AGE_MAX: Duration = CALL_FAILURE_WINDOW.saturating_add(REPORT_AGE_MAX);
 
 /// The deadlines of one boot, on its own clock.
 #[derive(Debug, Clone, Copy, Default)]
@@ -34,7 +34,7 @@ pub(super) struct Deadlines {
     pub(super) wrong_store: Duration,
     pub(super) loss: Duration,
     pub(super) frozen: Duration,
-    /// This one begins no earlier than the end of the boot grace, before which a node may not trust its rows.
+    /// Counts from the end of the boot grace at the earliest, since a node may not trust its rows before that.
     pub(super) exhausted: Duration,
     pub(super) grace: Duration,
 

@@ -23,13 +23,13 @@ pub struct FailedRequest {
     pub race: Option<ShownRace>,
 }
 
-/// What a request is to a failure.
+/// The part that a request plays in a failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ExchangeRole {
     /// The write that went wrong.
     Write,
-    /// The read that shows it.
+    /// The read that shows the failure.
     Read,
     /// An earlier attempt at that write, whose outcome is unknown.
     Attempt,
@@ -51,13 +51,13 @@ impl ExchangeRole {
 /// A request with its answer.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShownExchange {
-    /// What it is to the failure.
+    /// The part that the request plays in the failure.
     pub role: ExchangeRole,
     /// The method, the target and the body.
     pub request: String,
     /// The status and the body, or why there is no answer.
     pub answer: String,
-    /// A word near which a long answer is most of interest.
+    /// A word that stays visible when a long answer is shortened.
     #[serde(skip)]
     pub focus: String,
 }
@@ -87,8 +87,12 @@ impl FailedRequest {
 /// The beginning of a text, or its first word and the part around `focus` if the beginning lacks that.
 fn excerpt(text: &str, focus: &str) -> String {
     let beginning = shortened(text, SHOWN_CHARS_MAX);
-    let Some(at) = text.find(focus).filter(|_| !beginning.contains(focus)) else { return beginning };
+    if beginning.contains(focus) {
+        return beginning;
+    }
+    let Some(at) = text.find(focus) else { return beginning };
 
+    // The first word is the status of an answer.
     let first_word = text.split(' ').next().unwrap_or_default();
     let start = text.ceil_char_boundary(at.saturating_sub(SHOWN_CHARS_MAX / 3));
     shortened(&format!("{first_word} …{}", &text[start..]), SHOWN_CHARS_MAX)

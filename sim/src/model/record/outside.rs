@@ -14,30 +14,30 @@ pub(crate) const HOW_TO_JUDGE: &str =
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Tie {
-    /// They have a fresh name of its visit, or the id of its job.
+    /// The calls contain a fresh name from the write's visit, or the id of its job.
     Name,
-    /// They have an id that an answer has given to its visit.
+    /// The calls contain an id that the write's visit has received in an answer.
     Id,
-    /// They come while it is in flight.
+    /// The calls are made while the write is in flight.
     Time,
-    /// In no way, so they are not judged.
+    /// No write can be found for the calls, so they are not judged.
     None,
 }
 
 /// A kind of call that the set-up has seen.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LearnedEffect {
-    /// The service that gets it.
+    /// The service that receives the call.
     pub service: String,
     /// Such as `POST /v1/charges`.
     pub kind: String,
-    /// The write that causes it.
+    /// The write that causes the call.
     pub write: Option<String>,
     /// How many such calls that write causes.
     pub times: usize,
-    /// How they are recognised.
+    /// How those calls are ascribed to the write.
     pub tie: Tie,
-    /// That of the service.
+    /// The `delivery` of the service.
     pub delivery: Option<Delivery>,
 }
 

@@ -17,7 +17,7 @@ pub enum Side {
 }
 
 impl Side {
-    /// Both, in their order.
+    /// Both sides, A first.
     pub const BOTH: [Self; 2] = [Self::A, Self::B];
 
     /// Its position in [`Self::BOTH`].
@@ -89,7 +89,7 @@ impl ShownRace {
         self.requests.iter_mut().chain(steps).chain(outcomes)
     }
 
-    /// The same in one column, for formats that have labelled lines.
+    /// The race in one column, for formats that have labelled lines.
     pub(crate) fn facts(&self) -> Vec<Fact> {
         let requests = ["request A", "request B"].into_iter().zip(self.requests.clone());
         let steps = self.steps.iter().map(|step| (step.side.name(), step.marked()));

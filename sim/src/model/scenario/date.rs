@@ -8,9 +8,10 @@ use super::DrillSpec;
 use crate::model::file::{Entry, Problems, Table, Value};
 
 pub(super) const DATE: &str = "date";
-/// That of [`WallTime::AT_START`].
+/// The day of [`WallTime::AT_START`].
 const DEFAULT: &str = "2026-01-01";
-/// The kernel keeps the wall clock in nanoseconds, and a step may add a hundred years.
+/// The kernel keeps the wall clock in nanoseconds, which must not overflow when a clock step adds a hundred years.
+/// Dates in this format can be compared as text.
 const YEARS: std::ops::Range<&str> = "1971".."2100";
 
 fn parse(entry: &Entry) -> Option<(&str, WallTime)> {

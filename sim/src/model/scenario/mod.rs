@@ -99,7 +99,7 @@ pub use values::{Names, action};
 pub use verb::{Act, Cast, LinkChange, Need, Objection, Setting, Verb, ways};
 #[doc(hidden)]
 pub use verb_table::VerbId;
-pub(crate) use verb_table::{Consent, Facility, FaultKind, Victim};
+pub(crate) use verb_table::{Eligibility, Facility, FaultKind, Victim};
 pub use verbs::{FROM, TO, VERBS, WHO};
 #[doc(hidden)]
 pub use words::CHECKED;

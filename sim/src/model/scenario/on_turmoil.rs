@@ -5,7 +5,7 @@ use super::spec::DrillSpec;
 use super::verb_table::VerbId;
 use crate::model::file::Problems;
 
-/// A step of turmoil visits every link of every host.
+/// A step of turmoil visits every link of every host, so its cost grows with the square of their number.
 const TURMOIL_HOSTS_MAX: usize = 32;
 
 impl DrillSpec {

@@ -11,6 +11,9 @@ const SECOND: &str = "second";
 const SECOND_NTH: &str = "second_nth";
 const TWO_VISITS: &str = "two_visits";
 
+/// A recorded visit has at most this many requests.
+const NTH_MAX: u64 = 200;
+
 /// The key of the verb `overlap`.
 #[doc(hidden)]
 pub const USERS: &str = "users";
@@ -29,7 +32,7 @@ pub struct NamedRequest {
 #[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Race {
-    /// They are equal if one request is sent twice.
+    /// The two requests, which are equal if one request is sent twice.
     pub requests: [NamedRequest; 2],
     /// Whether each request belongs to a visit of its own.
     pub has_two_visits: bool,
@@ -50,11 +53,11 @@ impl Race {
         need(FIRST, Kind::TEXT, "A request of `[visit]` without its ids, such as \"POST /orders/*/pay\"."),
         key(
             FIRST_NTH,
-            Kind::count(1, 200),
+            Kind::count(1, NTH_MAX),
             "Which of the visit's requests with that name is meant [default: 1].",
         ),
         key(SECOND, Kind::TEXT, "The other request [default: the first one again]."),
-        key(SECOND_NTH, Kind::count(1, 200), "The same as `first_nth`, for `second` [default: 1]."),
+        key(SECOND_NTH, Kind::count(1, NTH_MAX), "The same as `first_nth`, for `second` [default: 1]."),
         key(TWO_VISITS, Kind::BOOL, "Whether two users send the requests, each in a visit of its own."),
     ];
 

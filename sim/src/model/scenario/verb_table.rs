@@ -1,7 +1,7 @@
 //! The properties of each verb of the testbed: what it needs, whom it can hit, whether it lasts, and what ends it.
 //!
-//! A [`Verb`](super::Verb) has the words of a verb and its action, and belongs to a back end. Everything else asks this table, so a new fault is a row
-//! here and a `Verb` in each back end that can inject it.
+//! A [`Verb`](super::Verb) has the syntax of a verb and its action, and belongs to a back end. Everything else asks this table, so a new
+//! fault is a row here and a `Verb` in each back end that can inject it.
 
 /// The kinds of fault that `faults` can name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -54,13 +54,13 @@ pub(crate) enum Victim {
 /// What ends the effect of a verb.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Ending {
-    /// Nothing has to.
+    /// The effect is instantaneous.
     AtOnce,
     /// `for`, or the end of the drill.
     Lifted,
-    /// The same, but a node may give up meanwhile, as many do when their disk fails.
+    /// As `Lifted`, but a node may give up meanwhile, as many do when their disk fails.
     LiftedOrGivesUp,
-    /// It is over at once, but a node may give up when it meets the damage.
+    /// The effect is instantaneous, but a node may give up when it meets the damage.
     MayGiveUp,
     /// Its host is down until a step or a supervisor starts it again.
     Restart,
@@ -68,9 +68,9 @@ pub(crate) enum Ending {
 
 /// When random drills may have a verb by itself.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Consent {
+pub(crate) enum Eligibility {
     Always,
-    /// It is no fault, or only follows another.
+    /// The verb is no fault, or only follows another verb.
     Never,
     /// A healthy machine does not have the fault, so `survives` has to name it.
     Survives,
@@ -80,7 +80,7 @@ pub(crate) enum Consent {
     CorruptMessages,
     /// The system says that it survives replayed messages.
     ReplayedMessages,
-    /// It is for scripts and controls of programs.
+    /// With programs, only scripted steps and controls use the verb.
     Scripted,
     /// A survey has shown that a dependency answers HTTP.
     AnswersHttp,
@@ -96,7 +96,7 @@ pub(crate) struct Properties {
     pub(crate) needs: Option<Facility>,
     pub(crate) victim: Victim,
     pub(crate) ending: Ending,
-    pub(crate) consent: Consent,
+    pub(crate) eligibility: Eligibility,
     /// Whether it can take away what was acknowledged before it.
     pub(crate) endangers_data: bool,
     /// Whether the machine loses its unsynced data.
@@ -114,14 +114,14 @@ const OTHER: Properties = Properties {
     needs: None,
     victim: Victim::Host,
     ending: Ending::AtOnce,
-    consent: Consent::Always,
+    eligibility: Eligibility::Always,
     endangers_data: false,
     cuts_power: false,
     fails_writes: false,
     only_slows: false,
     counts_as: None,
 };
-const NO_FAULT: Properties = Properties { consent: Consent::Never, ..OTHER };
+const NO_FAULT: Properties = Properties { eligibility: Eligibility::Never, ..OTHER };
 const LINKS: Properties =
     Properties { kind: Some(FaultKind::Network), victim: Victim::Links, ending: Ending::Lifted, ..OTHER };
 const PARTITION: Properties = Properties { counts_as: Some(VerbId::Partition), ..LINKS };
@@ -139,18 +139,18 @@ const DISK: Properties = Properties {
 };
 const DAMAGE: Properties = Properties {
     ending: Ending::MayGiveUp,
-    consent: Consent::Survives,
+    eligibility: Eligibility::Survives,
     endangers_data: true,
     fails_writes: false,
     ..DISK
 };
 const CLOCK: Properties = Properties { kind: Some(FaultKind::Clock), ending: Ending::Lifted, ..OTHER };
 const FAILOVER: Properties =
-    Properties { kind: Some(FaultKind::Failover), consent: Consent::FailsOver, ..OTHER };
+    Properties { kind: Some(FaultKind::Failover), eligibility: Eligibility::FailsOver, ..OTHER };
 const RACE: Properties = Properties {
     kind: Some(FaultKind::Race),
     victim: Victim::Work,
-    consent: Consent::BuiltInClient,
+    eligibility: Eligibility::BuiltInClient,
     ..OTHER
 };
 
@@ -203,18 +203,18 @@ table! {
     Cut "cut" => PARTITION,
     Hold "hold" => PARTITION,
     Link "link" => Properties { only_slows: true, ..LINKS },
-    CorruptFrames "corrupt_frames" => Properties { consent: Consent::CorruptMessages, ..LINKS },
-    ReplayFrames "replay_frames" => Properties { ending: Ending::AtOnce, consent: Consent::ReplayedMessages, ..LINKS },
+    CorruptFrames "corrupt_frames" => Properties { eligibility: Eligibility::CorruptMessages, ..LINKS },
+    ReplayFrames "replay_frames" => Properties { ending: Ending::AtOnce, eligibility: Eligibility::ReplayedMessages, ..LINKS },
     Reset "reset" => Properties { ending: Ending::AtOnce, ..STREAMS },
     ResetMidMessage "reset_mid_message" => STREAMS,
     HalfOpen "half_open" => Properties { ending: Ending::AtOnce, ..STREAMS },
     DelayConnection "delay_connection" => Properties { only_slows: true, ..STREAMS },
     ShortReads "short_reads" => Properties { only_slows: true, ..STREAMS },
     ShortWrites "short_writes" => Properties { only_slows: true, ..STREAMS },
-    ErrorReply "error_reply" => Properties { victim: Victim::Work, consent: Consent::AnswersHttp, ..LINKS },
+    ErrorReply "error_reply" => Properties { victim: Victim::Work, eligibility: Eligibility::AnswersHttp, ..LINKS },
     DnsFailure "dns_failure" => Properties { victim: Victim::Host, ending: Ending::LiftedOrGivesUp, ..LINKS },
     Kill "kill" => Properties { ending: Ending::Restart, ..POWER },
-    Restart "restart" => Properties { consent: Consent::Never, counts_as: Some(VerbId::Kill), ..POWER },
+    Restart "restart" => Properties { eligibility: Eligibility::Never, counts_as: Some(VerbId::Kill), ..POWER },
     Crash "crash" => EXIT,
     Stop "stop" => EXIT,
     Pause "pause" => PROCESS,
@@ -222,7 +222,7 @@ table! {
     DelayTask "delay_task" => Properties { needs: Some(Facility::Barriers), victim: Victim::Work, ..PROCESS },
     Disk "disk" => DISK,
     FailSync "fail_sync" => DISK,
-    DiskError "disk_error" => Properties { consent: Consent::Survives, ..DISK },
+    DiskError "disk_error" => Properties { eligibility: Eligibility::Survives, ..DISK },
     CorruptFile "corrupt_file" => DAMAGE,
     TruncateFile "truncate_file" => DAMAGE,
     ClockStep "clock_step" => Properties { ending: Ending::AtOnce, ..CLOCK },
@@ -232,8 +232,8 @@ table! {
     ReadOnly "read_only" => Properties { ending: Ending::Lifted, ..FAILOVER },
     Race "race" => RACE,
     Overlap "overlap" => Properties { ending: Ending::Lifted, ..RACE },
-    Hang "hang" => Properties { consent: Consent::Scripted, ..OTHER },
-    Run "run" => Properties { consent: Consent::Scripted, ..OTHER },
+    Hang "hang" => Properties { eligibility: Eligibility::Scripted, ..OTHER },
+    Run "run" => Properties { eligibility: Eligibility::Scripted, ..OTHER },
     AddNode "add_node" => NO_FAULT,
     Resume "resume" => NO_FAULT,
     Release "release" => Properties { victim: Victim::Links, ..NO_FAULT },
@@ -267,17 +267,17 @@ impl VerbId {
 
     /// Whether random drills use it only with `failover = true`.
     pub(crate) const fn is_opt_in(self) -> bool {
-        matches!(self.properties().consent, Consent::FailsOver)
+        matches!(self.properties().eligibility, Eligibility::FailsOver)
     }
 
     /// Whether it acts through the built-in clients, and so names no host.
     pub(crate) const fn needs_built_in_client(self) -> bool {
-        matches!(self.properties().consent, Consent::BuiltInClient)
+        matches!(self.properties().eligibility, Eligibility::BuiltInClient)
     }
 
     /// Whether it acts on decoded HTTP requests.
     pub(crate) const fn needs_http(self) -> bool {
-        matches!(self.properties().consent, Consent::AnswersHttp)
+        matches!(self.properties().eligibility, Eligibility::AnswersHttp)
     }
 
     /// Whether it harms a process or its machine. Clients and spared hosts get only the other faults.

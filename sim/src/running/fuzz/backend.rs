@@ -27,7 +27,7 @@ pub(crate) struct TestRules {
     pub(crate) verbs: Vec<VerbId>,
     /// Whether a `kill` may be a power loss.
     pub(crate) loses_power: bool,
-    /// Whether its runs are isolated. Without that, it has no table, and faults are timed by its traffic alone.
+    /// Whether the test's runs are isolated. Otherwise it has no table of situations, and faults are timed by its traffic alone.
     pub(crate) has_points: bool,
     /// Whether faults have to end by the time limit. Otherwise a drill is extended for them.
     pub(crate) is_limited: bool,
@@ -60,10 +60,10 @@ impl<'a> Backend<'a> {
         if verb == VerbId::Crash && self.test().is_some() { VerbId::Kill } else { verb }
     }
 
-    /// For a verb that it lacks and that its users would miss in the table, the reason.
+    /// Why the back end lacks a verb, if its users would miss that verb in the table.
     pub(super) fn explain_lack_of(self, verb: VerbId) -> Option<&'static str> {
         let is_missed = verb == VerbId::Pause && self.test().is_some();
-        is_missed.then_some("turmoil cannot pause a host; `firedrill_host::Sim` can")
+        if is_missed { Some("turmoil cannot pause a host; `firedrill_host::Sim` can") } else { None }
     }
 }
 

@@ -12,8 +12,8 @@ use firedrill_world::{HostIx, Rng, Seed};
 use crate::model::file::{Form, Key, Span, Table};
 use crate::model::ordering::OrderByKey;
 use crate::model::scenario::{
-    ANSWERS, Act, Action, Consent, Dialect, DrillSpec, FuzzOptions, Pattern, SettingRow, Severe, Start, Step,
-    Subject, Target, Trigger, Value, Verb, VerbId, Vocabulary,
+    ANSWERS, Act, Action, Dialect, DrillSpec, Eligibility, FuzzOptions, Pattern, SettingRow, Severe, Start,
+    Step, Subject, Target, Trigger, Value, Verb, VerbId, Vocabulary,
 };
 
 /// A host whose program has ended sends its last bytes for up to a second, and is down after that.
@@ -32,12 +32,16 @@ const NOT_DRAWN: [&str; 4] = ["any", "down", "next", "there"];
 /// Verbs that are not drawn by themselves: `for` and the end of a drill end what stands, and nobody is left to be added.
 pub(crate) fn is_drawn(verb: &Verb, words: &Dialect) -> bool {
     let survives = |severe| words.survives.contains(&severe);
-    match verb.id().properties().consent {
-        Consent::Never | Consent::BuiltInClient | Consent::AnswersHttp => false,
-        Consent::Scripted | Consent::FailsOver | Consent::Survives if words.capabilities.programs => false,
-        Consent::CorruptMessages => survives(Severe::CorruptMessages),
-        Consent::ReplayedMessages => survives(Severe::ReplayedMessages),
-        Consent::Always | Consent::Scripted | Consent::FailsOver | Consent::Survives => {
+    match verb.id().properties().eligibility {
+        Eligibility::Never | Eligibility::BuiltInClient | Eligibility::AnswersHttp => false,
+        Eligibility::Scripted | Eligibility::FailsOver | Eligibility::Survives
+            if words.capabilities.programs =>
+        {
+            false
+        }
+        Eligibility::CorruptMessages => survives(Severe::CorruptMessages),
+        Eligibility::ReplayedMessages => survives(Severe::ReplayedMessages),
+        Eligibility::Always | Eligibility::Scripted | Eligibility::FailsOver | Eligibility::Survives => {
             !matches!(verb.act, Act::Ends(_))
         }
     }

@@ -33,8 +33,9 @@ impl Episode {
     /// A start that counts from the last step, or from the restart of its host if that step includes one.
     pub(super) fn later(&self, delay: Duration) -> Start<Trigger> {
         let last = &self.steps[self.last().0];
-        let outage = last.lasts.filter(|_| last.action.verb.id().takes_down());
-        Start::AfterStep(self.last(), outage.unwrap_or_default() + delay)
+        let outage =
+            if last.action.verb.id().takes_down() { last.lasts.unwrap_or_default() } else { Duration::ZERO };
+        Start::AfterStep(self.last(), outage + delay)
     }
 
     /// The earliest moment of its first step.
@@ -42,16 +43,17 @@ impl Episode {
         let first = self.steps.first().expect("only an episode with steps is scheduled");
         match first.start {
             Start::At(at) => at,
-            Start::AfterStep(..) | Start::AfterEvent(..) =>
             // Only the first step of a drill waits without a moment of its own, and does so from the start.
-            {
+            Start::AfterStep(..) | Start::AfterEvent(..) => {
                 Breakpoint::of_step(first).and_then(|breakpoint| breakpoint.from).unwrap_or_default()
             }
         }
     }
 
-    /// Moves it so that it begins before `limit`.
+    /// Moves the episode so that it begins before `limit`.
     pub(super) fn wrap_into(&mut self, limit: Duration) {
+        assert!(!limit.is_zero(), "no moment lies before zero");
+
         let micros = self.begins().as_micros() % limit.as_micros();
         let begins = Duration::from_micros(u64::try_from(micros).expect("it is less than the limit"));
 
@@ -63,7 +65,7 @@ impl Episode {
         }
     }
 
-    /// When it is over at the latest, if its steps wait for their points for `wait` together.
+    /// When the episode is over at the latest, if its steps wait for their points for `wait` in total.
     pub(super) fn ends(&self, wait: Duration) -> Duration {
         let mut fires = self.begins();
         let mut ends = fires;
@@ -95,6 +97,7 @@ pub(super) fn merge(steps: Vec<Step<Trigger>>, episodes: Vec<Episode>) -> Vec<St
     }
     timed.order_by_key(|(begins, _)| *begins);
 
+    // `after` has named a position within its episode so far, and now has to name one within the drill.
     let mut all: Vec<Step<Trigger>> = Vec::new();
     for (_, mut steps) in timed {
         for step in &mut steps {

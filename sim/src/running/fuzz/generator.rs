@@ -12,7 +12,7 @@ use super::backend::{Backend, TestRules};
 use super::draw::{Draw, GONE_AFTER, calm_ms, in_order, millis};
 use super::episode::{Episode, MILLISECOND, merge};
 use super::planner::Planner;
-use super::procedures::{self, Company, Runbook};
+use super::procedures::{self, ProcedureMode, Runbook};
 use super::races::time_limit_of_races;
 use super::rota::{CellPlan, Rota};
 use super::schedule::{DrillKind, Priority, Schedule, Turn};
@@ -36,7 +36,7 @@ const MIXED_STRIKES_MAX: u32 = 3;
 const AT_RARE_CALL_MS: (u64, u64) = (500, 3_000);
 /// A rare call is a file operation, so a fault of the disk is this many times as likely there as elsewhere.
 const DISK_AT_RARE_CALL: u64 = 8;
-/// What the restart after the last fault of a test needs of its time limit.
+/// The part of a test's time limit that is reserved for the restart after its last fault.
 const LAST_RESTART: Duration = Duration::from_millis(2);
 
 /// What is the same for all drills of a campaign.
@@ -46,7 +46,7 @@ struct Generator<'a> {
     tuning: &'a FuzzOptions,
     /// `None` if faults are not aimed.
     survey: Option<&'a Survey>,
-    /// An empty survey in that case.
+    /// `survey`, or an empty one if there is none.
     seen: &'a Survey,
 }
 
@@ -81,7 +81,7 @@ impl<'a> Generator<'a> {
 
     fn of_cell(self, drill: &mut DrillSpec, cells: &[CellPlan], cell: &CellPlan, number: u64) {
         if let Some(procedure) = &cell.procedure {
-            return self.of_procedure(drill, cells, cell, procedure, Company::of_turn(number));
+            return self.of_procedure(drill, cells, cell, procedure, ProcedureMode::of_turn(number));
         }
 
         if cell.course().is_concurrency() {
@@ -127,6 +127,8 @@ impl<'a> Generator<'a> {
 
         let overlap = self.rota(drill).overlap_step(users_in_turn(number / 2));
         let Some(overlap) = overlap else { return };
+
+        // The new step goes first, which moves every step that an `after` names.
         for step in &mut drill.steps {
             if let Start::AfterStep(before, _) = &mut step.start {
                 before.0 += 1;
@@ -161,19 +163,19 @@ impl<'a> Generator<'a> {
         cells: &[CellPlan],
         cell: &CellPlan,
         procedure: &Procedure,
-        company: Company,
+        mode: ProcedureMode,
     ) {
         // No single cell can answer for a sequence of procedures, so that counts as a mixed drill.
-        if company != Company::OtherProcedures {
+        if mode != ProcedureMode::BeforeOthers {
             drill.purpose = Some(cell.purpose(Backend::Programs));
         }
         // The faults around a procedure are those of a mixed drill.
-        if company == Company::Faults {
+        if mode == ProcedureMode::AmongFaults {
             return self.mixed(drill, cells, Some(procedure));
         }
 
         let mut runbook = Runbook::of(drill, self.words).expect("the file has this procedure");
-        drill.steps = runbook.without_faults(procedure, company, drill.time_limit);
+        drill.steps = runbook.without_faults(procedure, mode, drill.time_limit);
         procedures::end_early(drill);
     }
 
@@ -282,6 +284,7 @@ impl<'a> Generator<'a> {
         episodes.iter_mut().for_each(|episode| episode.wrap_into(room));
         drill.steps = merge(Vec::new(), episodes);
 
+        // `end_in_time` reads the limit from the drill, and has to leave room for the last restart.
         drill.time_limit = room;
         end_in_time(drill, self.words);
         drill.time_limit = limit;
@@ -322,7 +325,7 @@ impl<'a> Generator<'a> {
             return Duration::from_millis(usual_ms / 5);
         }
 
-        // The findings of a stack take [config] from its file, and would lose the key of a shared boot.
+        // A stack shares no boot: its findings take [config] from its file, and would lose that key.
         let usual = Duration::from_millis(usual_ms);
         if drill.is_stack() || strikes_boot || !self.words.capabilities.programs {
             usual
@@ -332,7 +335,7 @@ impl<'a> Generator<'a> {
     }
 }
 
-/// Two users and three take turns.
+/// Drills alternate between two users and three.
 const fn users_in_turn(number: u64) -> u64 {
     2 + number % 2
 }
@@ -382,7 +385,7 @@ impl SeedOrder {
             }
             DrillKind::Cell(position) => {
                 let cell = &self.cells[position];
-                let delay = if cell.procedure.is_some() { Company::of_turn(number).delay() } else { 0 };
+                let delay = if cell.procedure.is_some() { ProcedureMode::of_turn(number).delay() } else { 0 };
                 let rank = if cell.is_optional { u32::MAX } else { cell.situation.rank() + delay };
                 (rank, aged_turn(cell, &self.survey, number).map(|aged| aged.moment))
             }
@@ -391,16 +394,17 @@ impl SeedOrder {
     }
 }
 
-/// Lets neighbouring seeds boot alike, up to the first moment at which a fault may come. Returns that moment.
+/// Lets a group of seeds share one boot, up to the first moment at which a fault may come. Returns that moment.
 fn share_boot(scenario: &mut DrillSpec, calm: Duration) -> Duration {
-    // A test may be over before, and eight seeds would try the same.
+    // A test may end before that moment, and all seeds of the group would then play the same run.
     let is_test = HostSettings::of_all(scenario).any(|host| host.ends);
     if !is_test && scenario.config.get(SHARED_BOOT).is_none() {
         let shared =
             Table::parse(&format!("{SHARED_BOOT} = \"{}\"", values::words(calm))).unwrap_or_default();
         scenario.config.entries.extend(shared.entries);
     }
-    // A long boot has its faults too. The last seed takes them, as the others are done with the snapshot.
+
+    // A long boot needs faults too. The last seed of the group gets them, since the others no longer need the snapshot by then.
     let is_last = scenario.seed % SEEDS_A_BOOT == SEEDS_A_BOOT - 1;
-    shared_boot(scenario).filter(|_| !is_last).map_or(calm, |until| until.max(calm))
+    if is_last { calm } else { shared_boot(scenario).map_or(calm, |until| until.max(calm)) }
 }

@@ -18,7 +18,7 @@ use crate::model::scenario::{
 
 /// Fewest and most episodes.
 const EPISODES: (u64, u64) = (2, 5);
-/// The same for a test, whose clients often have few retries.
+/// Fewest and most episodes of a test, whose clients often have few retries.
 const EPISODES_OF_TEST: (u64, u64) = (1, 4);
 /// A long test gets up to one more episode for each such part of its run, and up to this many more in all.
 const ROOM_PER_EPISODE_MS: u64 = 2_000;
@@ -27,7 +27,7 @@ const EXTRA_EPISODES_MAX: u64 = 8;
 const KINDS: (u64, u64) = (1, 3);
 /// How many faults follow each other in a recovery at most.
 const STRIKES_MAX: u64 = 3;
-/// The last seeds of each group that shares a boot have one of their own, with faults in it.
+/// In each group of seeds that shares a boot, this many at the end boot by themselves, with faults during the boot.
 const BOOT_SEEDS: u64 = 2;
 
 /// Whether a drill's first fault comes while its programs start for the first time. The set-up of a stack has no faults.
@@ -36,7 +36,7 @@ pub(super) fn strikes_boot(drill: &DrillSpec) -> bool {
 }
 
 impl Planner<'_> {
-    /// `causes` are the moments at which the drill runs a command. What is rare in a run without faults follows those.
+    /// `causes` are the moments at which the drill runs a command. Calls that are otherwise rare tend to follow a command.
     pub(super) fn mixed_episodes(&mut self, mut causes: Vec<Duration>) -> Vec<Episode> {
         let verbs: Vec<_> = self.rota.possible_verbs().into_iter().map(|verb| (verb, weight(verb))).collect();
         let kinds: Vec<&'static Verb> =
@@ -86,7 +86,8 @@ impl Planner<'_> {
     }
 
     fn in_boot(&mut self, kinds: &[&'static Verb]) -> Option<Episode> {
-        let kill = self.draw.words.find(VerbId::Kill).filter(|_| !self.rota.victims(VerbId::Kill).is_empty());
+        let may_kill = !self.rota.victims(VerbId::Kill).is_empty();
+        let kill = if may_kill { self.draw.words.find(VerbId::Kill) } else { None };
         let verb = kinds.iter().copied().find(|verb| verb.id().takes_down()).or(kill).unwrap_or(kinds[0]);
         if verb.id() == VerbId::DelayTask {
             return None;
@@ -104,7 +105,7 @@ impl Planner<'_> {
 
     /// A fault, and the faults during the recovery from it.
     fn mixed_episode(&mut self, verb: &'static Verb, place: Place, kinds: &[&'static Verb]) -> Episode {
-        let felled: Vec<HostIx> = match &place.start {
+        let taken_down: Vec<HostIx> = match &place.start {
             _ if !verb.id().takes_down() => Vec::new(),
             Start::AfterEvent(trigger, _) if place.victim == Target::THERE => trigger.hosts(),
             Start::At(_) | Start::AfterStep(..) | Start::AfterEvent(..) => place.victim.hosts().to_vec(),
@@ -122,10 +123,13 @@ impl Planner<'_> {
         for _ in 0..STRIKES_MAX {
             let verb = if self.draw.one_in(3).is_some() { self.draw.one_of(kinds) } else { verb };
             let mut hosts = self.rota.victims(verb.id());
-            hosts.retain(|host| felled.contains(host) && verb.id() != VerbId::DelayTask);
+            hosts.retain(|host| taken_down.contains(host) && verb.id() != VerbId::DelayTask);
 
-            let point = self.any_point_of_start(Phase::Recovery, &hosts);
-            let Some((breakpoint, host)) = point.filter(|_| self.draw.one_in(2).is_some()) else { break };
+            let Some((breakpoint, host)) = self.any_point_of_start(Phase::Recovery, &hosts) else { break };
+            if self.draw.one_in(2).is_none() {
+                break;
+            }
+
             let victim = Target::Hosts(self.victim_in_start(&breakpoint, host));
             let place = Place { start: self.hit(breakpoint), victim };
             self.add_mixed_strike(&mut episode, verb, place, left / 4);
@@ -143,9 +147,9 @@ impl Planner<'_> {
             self.perhaps_lose_power(episode, fault, lasts / 2);
         }
         // The mixed drills of programs get their overlaps from a situation.
-        let may_have_company = verb.lasts() && self.backend.is_cheap() && self.may_add_faults();
-        if may_have_company && self.draw.one_in(4).is_none() {
-            self.add_company(episode, &strike);
+        let may_overlap = verb.lasts() && self.backend.is_cheap() && self.may_add_faults();
+        if may_overlap && self.draw.one_in(4).is_none() {
+            self.add_overlapping_strike(episode, &strike);
         }
         self.end_strike(episode, &strike, fault);
     }

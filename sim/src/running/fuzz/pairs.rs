@@ -19,10 +19,12 @@ use super::services::Role;
 use super::space::{Place, Strike, weight};
 use crate::model::scenario::{Facility, FaultKind, FaultPair, Start, StepIx, Target, Trigger, Verb, VerbId};
 
-/// One drill in this many takes the next of all pairs. The others draw theirs by weight.
+/// One drill in this many goes through all pairs in turn. The other drills draw their pair by weight.
 const IN_TURN_EVERY: u64 = 4;
-/// The weights of a second fault on the same service, on one that calls it or is called by it, and on any other.
-const CLOSENESS: [u64; 3] = [4, 2, 1];
+/// The weight of a second fault on the service of the first. One on an unrelated service has a weight of 1.
+const SAME_SERVICE: u64 = 4;
+/// The weight of a second fault on a service that calls the first one, or is called by it.
+const RELATED_SERVICE: u64 = 2;
 /// A drill of a fixed length tries its pair once in each such part of it. Elections and short leases need a few seconds.
 const TRY_EVERY: Duration = Duration::from_secs(5);
 /// The start of a program costs more than the rest of its drill, and the clients of a test have few retries.
@@ -108,6 +110,7 @@ impl Planner<'_> {
         Some((FaultPair { position, first: first.verb.name, second: second.verb.name }, episodes))
     }
 
+    /// The position of a pair, which is `first * faults.len() + second`.
     fn choose_pair(&mut self, faults: &[Fault], number: u64) -> Option<usize> {
         let count = faults.len().pow(2);
         if count > 0 && number.is_multiple_of(IN_TURN_EVERY) {
@@ -126,10 +129,12 @@ impl Planner<'_> {
         let closeness = |fault: &Fault| {
             let other = &groups[fault.group];
             let is_related = self.rota.calls(own, other) || self.rota.calls(other, own);
-            match (own.name == other.name, is_related) {
-                (true, _) => CLOSENESS[0],
-                (false, true) => CLOSENESS[1],
-                (false, false) => CLOSENESS[2],
+            if own.name == other.name {
+                SAME_SERVICE
+            } else if is_related {
+                RELATED_SERVICE
+            } else {
+                1
             }
         };
         let kind_of = |fault: &Fault| fault.verb.id().properties().kind;
@@ -172,13 +177,13 @@ impl Planner<'_> {
             self.end_strike(&mut episode, &strike, fault);
         } else {
             self.end_strike(&mut episode, &strike, fault);
-            self.strike_afterwards(&mut episode, (&strike, fault), second, spacing, width);
+            self.strike_afterwards(&mut episode, &strike, fault, second, spacing, width);
         }
         episode
     }
 
-    /// Adds a second strike while one of a mixed drill lasts. Its kind of fault is drawn first, so that rare kinds get company too.
-    pub(super) fn add_company(&mut self, episode: &mut Episode, first: &Strike) {
+    /// Adds a second strike while one of a mixed drill lasts. Its kind of fault is drawn first, so that rare kinds come as often.
+    pub(super) fn add_overlapping_strike(&mut self, episode: &mut Episode, first: &Strike) {
         let kind_of = |verb: &Verb| verb.id().properties().kind;
         let own = kind_of(first.actions[0].verb);
         let mut faults = self.rota.faults_of_pairs();
@@ -262,7 +267,8 @@ impl Planner<'_> {
     fn strike_afterwards(
         &mut self,
         episode: &mut Episode,
-        (first, fault): (&Strike, StepIx),
+        first: &Strike,
+        first_step: StepIx,
         second: &Fault,
         spacing: Spacing,
         width: Duration,
@@ -277,7 +283,8 @@ impl Planner<'_> {
 
         // A step can wait for a point only from the moment of another step on. A fault that is lifted has none at its end.
         let may_wait = spacing == Spacing::InRecovery && !verb.lasts();
-        let place = self.place_after(first, second, Start::AfterStep(fault, over_after + delay), may_wait);
+        let place =
+            self.place_after(first, second, Start::AfterStep(first_step, over_after + delay), may_wait);
 
         let lasts = self.any_duration(second.verb.id(), width / 3);
         let strike = self.any_strike(second.verb, place, lasts);
@@ -327,11 +334,11 @@ impl Planner<'_> {
         let named: Vec<HostIx> = first.actions[0].args.named().collect();
         let others: Vec<HostIx> = hosts.iter().copied().filter(|host| !named.contains(host)).collect();
 
-        let same = match &first.victim {
+        let mut same = match &first.victim {
             Target::Hosts(struck) => {
                 let struck: Vec<HostIx> =
                     struck.iter().copied().filter(|host| hosts.contains(host)).collect();
-                (!struck.is_empty()).then_some(Target::Hosts(struck))
+                if struck.is_empty() { None } else { Some(Target::Hosts(struck)) }
             }
             Target::Symbol(name) => {
                 let is_allowed =
@@ -342,9 +349,12 @@ impl Planner<'_> {
 
         // The system relies on the other hosts while the first fault lasts. To take its victim down would only end that fault, but any
         // other fault does most harm to a host that already has one.
-        let same = same.filter(|_| {
-            !(verb.takes_down() && first.actions[0].verb.lasts()) || self.draw.one_in(4).is_some()
-        });
+        let would_end_first = verb.takes_down() && first.actions[0].verb.lasts();
+        if same.is_some() && would_end_first && self.draw.one_in(4).is_none() {
+            same = None;
+        }
+
+        // A choice that is impossible falls through to a later arm.
         match (self.draw.between((1, 9)), same) {
             (1, _) if may_be_there => Target::THERE,
             (2..=5, Some(same)) => same,

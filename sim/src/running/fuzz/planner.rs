@@ -20,16 +20,16 @@ pub(super) const POWER_LOSS_KEY: &str = "power_loss";
 /// Draws the episodes of one drill.
 pub(super) struct Planner<'a> {
     pub(super) draw: Draw<'a>,
-    /// Its `like` is the drill, without steps of faults so far.
+    /// `rota.like` is the drill that is being planned, which has no faults yet.
     pub(super) rota: Rota<'a>,
     pub(super) backend: Backend<'a>,
     pub(super) stack: Option<&'a Stack>,
-    /// It is empty if there was none.
+    /// Empty if no survey was made.
     pub(super) survey: &'a Survey,
     /// The work at which strikes aim.
     pub(super) activity: &'a Activity,
-    /// See [`Rota::lookalikes`].
-    lookalikes: Vec<Vec<HostIx>>,
+    /// See [`Rota::equivalent_hosts`].
+    equivalent_hosts: Vec<Vec<HostIx>>,
     /// No fault comes before this, except in a boot.
     pub(super) calm: Duration,
     /// When the work ends if there is no fault.
@@ -47,15 +47,15 @@ impl<'a> Planner<'a> {
             stack: rota.like.stack.as_ref(),
             survey,
             activity: &survey.activity,
-            lookalikes: rota.lookalikes(),
+            equivalent_hosts: rota.equivalent_hosts(),
             calm,
             horizon: backend.test().map_or(rota.like.time_limit, |rules| rules.end),
         }
     }
 
     /// The hosts that share the points of this one. A survey may have had more hosts than the drill.
-    pub(super) fn lookalikes(&self, host: HostIx) -> &[HostIx] {
-        self.lookalikes.get(host.0).map_or(&[], Vec::as_slice)
+    pub(super) fn equivalent_hosts(&self, host: HostIx) -> &[HostIx] {
+        self.equivalent_hosts.get(host.0).map_or(&[], Vec::as_slice)
     }
 
     /// The hosts that may have a fault, and run the same program as this one.
@@ -64,7 +64,7 @@ impl<'a> Planner<'a> {
         let mut hosts = self.rota.victims(verb);
 
         if self.backend.merges_replicas() {
-            hosts.retain(|other| self.lookalikes(host).contains(other));
+            hosts.retain(|other| self.equivalent_hosts(host).contains(other));
         } else if let Some(service) = service {
             hosts.retain(|other| service.hosts.contains(other));
         }
@@ -130,10 +130,12 @@ impl<'a> Planner<'a> {
 
         // A replica that is cut off together with a client can give stale answers.
         if let Some(rules) = self.backend.test()
-            && side.iter().any(|host| self.lookalikes(*host).len() > side.len())
+            && side.iter().any(|host| self.equivalent_hosts(*host).len() > side.len())
         {
             side.extend(self.draw.minority_of(&rules.clients));
         }
+
+        // The other side needs at least one host.
         side.truncate(self.rota.like.hosts.len() - 1);
         Target::Hosts(side)
     }
@@ -201,7 +203,10 @@ impl<'a> Planner<'a> {
     ) -> bool {
         let id = if self.backend.test().is_some() { VerbId::Kill } else { VerbId::Restart };
         let is_allowed = target.hosts().iter().all(|host| self.rota.admits(id, *host));
-        let Some(verb) = self.draw.words.find(id).filter(|_| is_allowed) else { return false };
+        if !is_allowed {
+            return false;
+        }
+        let Some(verb) = self.draw.words.find(id) else { return false };
 
         let action = self.with_power_loss(Action::new(verb).with("target", target));
         let lasts =

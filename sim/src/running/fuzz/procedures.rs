@@ -8,8 +8,7 @@ use std::time::Duration;
 
 use firedrill_world::Seed;
 
-use super::draw::millis;
-use super::draw::{Draw, at};
+use super::draw::{Draw, at, millis};
 use super::episode::Episode;
 use crate::model::scenario::stack::Procedure;
 use crate::model::scenario::{Action, Dialect, DrillSpec, Step, Target, Trigger, Value, VerbId};
@@ -25,17 +24,17 @@ const ENDS_AFTER: Duration = Duration::from_millis(500);
 
 /// What else happens in a drill of a procedure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Company {
+pub(super) enum ProcedureMode {
     Alone,
-    OtherProcedures,
-    Faults,
+    BeforeOthers,
+    AmongFaults,
 }
 
-impl Company {
-    /// A round has one drill of each procedure in each company.
-    pub(super) const ALL: [Self; 3] = [Self::Alone, Self::OtherProcedures, Self::Faults];
+impl ProcedureMode {
+    /// A round has one drill of each procedure in each mode.
+    pub(super) const ALL: [Self; 3] = [Self::Alone, Self::BeforeOthers, Self::AmongFaults];
 
-    /// The company of the drill with this number among those of its procedure.
+    /// The mode of the drill with this number among those of its procedure.
     pub(super) fn of_turn(number: u64) -> Self {
         let position = number % Self::ALL.len() as u64;
         Self::ALL[usize::try_from(position).expect("it is less than a length")]
@@ -45,8 +44,8 @@ impl Company {
     pub(super) const fn delay(self) -> u32 {
         match self {
             Self::Alone => 0,
-            Self::OtherProcedures => 4,
-            Self::Faults => 8,
+            Self::BeforeOthers => 4,
+            Self::AmongFaults => 8,
         }
     }
 }
@@ -73,13 +72,13 @@ impl<'a> Runbook<'a> {
     pub(super) fn without_faults(
         &mut self,
         first: &Procedure,
-        company: Company,
+        mode: ProcedureMode,
         time_limit: Duration,
     ) -> Vec<Step<Trigger>> {
-        assert_ne!(company, Company::Faults);
+        assert_ne!(mode, ProcedureMode::AmongFaults);
 
         let mut sequence = vec![first];
-        if company == Company::OtherProcedures {
+        if mode == ProcedureMode::BeforeOthers {
             let followers = self.draw.between(FOLLOWERS);
             sequence.extend((0..followers).map(|_| self.any()));
         }

@@ -54,7 +54,7 @@ impl<'a> Rota<'a> {
             calls: Vec::new(),
             points,
             pace: Pace { strikes: strikes.min(situation.strikes_max), turns },
-            obstacle: (!is_admitted).then_some("`faults` or `targets` rules it out"),
+            obstacle: if is_admitted { None } else { Some("`faults` or `targets` rules it out") },
         })
     }
 
@@ -69,7 +69,7 @@ impl<'a> Rota<'a> {
         groups.iter().find(is_asked)
     }
 
-    /// The pairs of a row, the likeliest first.
+    /// The pairs of requests that a situation races, the likeliest first.
     pub(super) fn races(self, course: Course) -> Vec<Race> {
         let Course::Race(pairing) = course else { return Vec::new() };
         let Some(survey) = self.survey else { return Vec::new() };
@@ -157,8 +157,8 @@ fn likelihood(
     pairing: Pairing,
     [first, second]: [&LearnedRequest; 2],
 ) -> Vec<bool> {
-    let [first_path, second_path] =
-        [first, second].map(|request| request.request.split_once(' ').map_or("", |(_, path)| path));
+    let first_path = first.request.split_once(' ').map_or("", |(_, path)| path);
+    let second_path = second.request.split_once(' ').map_or("", |(_, path)| path);
     let moves_shared_number =
         second.shown_by.iter().any(|read| !learned.requests[read - 1].counted.is_empty());
     let is_shown = !second.shown_by.is_empty();
@@ -191,8 +191,8 @@ fn likelihood(
 
 /// The pairs of a cell's drill of this number, out of `count`.
 ///
-/// A campaign may begin with any round. So if a round cannot hold all pairs, each has the likeliest ones in half of its places, and
-/// continues with the others in the rest. A drill begins with its likeliest pair.
+/// A campaign may begin with any round. So if one round cannot hold all pairs, every round gives half of its places to the likeliest
+/// pairs, and the other half rotates through the remaining pairs. A drill begins with its likeliest pair.
 fn positions_in_turn(count: usize, Pace { strikes, turns }: Pace, number: u64) -> Vec<usize> {
     let count = count as u64;
     let places = turns * u64::from(strikes);

@@ -6,7 +6,7 @@ use firedrill_world::HostIx;
 
 use super::backend::Backend;
 use super::points::Work;
-use super::procedures::Company;
+use super::procedures::ProcedureMode;
 use super::schedule::{Pace, Rest, Schedule};
 use super::settings::HostSettings;
 use super::situations::{
@@ -158,7 +158,7 @@ impl<'a> Rota<'a> {
             spared_sharer: None,
             calls: Vec::new(),
             points: 0,
-            pace: Pace { strikes: 1, turns: Company::ALL.len() as u64 },
+            pace: Pace { strikes: 1, turns: ProcedureMode::ALL.len() as u64 },
             obstacle: None,
         })
     }

@@ -12,10 +12,10 @@ use crate::model::scenario::{SYMBOLS, VerbId};
 /// The name of the hosts that no file groups into services.
 const NODES: &str = "nodes";
 
-/// A word for hosts that is settled when its step fires, such as `leader`.
+/// A name such as `leader`, which is resolved to hosts when its step fires.
 pub(super) struct Role<'a> {
     pub(super) name: &'a str,
-    /// The hosts that may have it.
+    /// The hosts that may have the role.
     pub(super) hosts: Vec<HostIx>,
 }
 
@@ -77,7 +77,7 @@ impl<'a> Rota<'a> {
     }
 
     /// For each host, the hosts that share its points, in ascending order. The survey records those points for the first of them.
-    pub(super) fn lookalikes(self) -> Vec<Vec<HostIx>> {
+    pub(super) fn equivalent_hosts(self) -> Vec<Vec<HostIx>> {
         let mut all: Vec<Vec<HostIx>> = self.hosts().map(|host| vec![host]).collect();
         if !self.backend().merges_replicas() {
             return all;

@@ -27,6 +27,8 @@ const BURST_MAX: u64 = 8;
 const WAIT_MAX: Duration = Duration::from_secs(16);
 /// How many consecutive readings of the clock are tried as the one to stall before.
 const READINGS_MAX: u64 = 3;
+/// A call that the survey has seen this often gets the full weight.
+const FREQUENT_CALL_COUNT: u64 = 20;
 
 /// The parts of a gap, in percent of its length. The last two percent are left out, as the next gap may be that much shorter.
 const END_OF_GAP: (u32, u32) = (85, 98);
@@ -36,9 +38,9 @@ pub(super) const RECOVERY_IN_TEST: Duration = Duration::from_millis(500);
 /// Callers have to come back within such an outage, and must not yet have given up that attempt.
 const OUTAGE_BEFORE_REQUESTS_MS: (u64, u64) = (100, 600);
 
-/// The second strike that goes with that of a slot.
+/// The second strike that follows the first one in a slot.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Sequel {
+pub(super) enum FollowUp {
     None,
     /// The same fault, while the host recovers.
     InRecovery,
@@ -59,7 +61,7 @@ pub(super) struct Mark<'a> {
     pub(super) position: Option<usize>,
     /// Whether an earlier strike of this drill has the same point.
     pub(super) is_repeated: bool,
-    /// In a test, the very call that is struck.
+    /// In a test, the exact call at which the strike comes.
     call: Option<CountedCall>,
 }
 
@@ -69,7 +71,7 @@ pub(super) struct Slot<'a> {
     pub(super) index: u32,
     pub(super) count: u32,
     pub(super) mark: Mark<'a>,
-    pub(super) sequel: Sequel,
+    pub(super) follow_up: FollowUp,
     pub(super) from: Duration,
     /// How long its fault lasts.
     pub(super) lasts: Duration,
@@ -91,9 +93,8 @@ impl<'a> Planner<'a> {
         }
         if points.is_empty() {
             let all = [work.points(Concern::Steps), work.points(Concern::Readings)].concat();
-            // A rare call may not come within the slot.
             let weighted: Vec<_> =
-                all.into_iter().map(|point| (point, point.count().min(20).pow(2))).collect();
+                all.into_iter().map(|point| (point, weight_of_count(point.count()))).collect();
             let random = |_| Mark {
                 point: self.draw.weighted(&weighted),
                 position: None,
@@ -166,17 +167,17 @@ impl<'a> Planner<'a> {
 
             let mut lasts = self.duration_in_test(cell);
             let ends_in_restart = cell.verb.id().takes_down() || cell.course() == Course::ThenPowerLoss;
-            let may_outlast_clients = !is_held_up || index == 0 && count > 1;
+            let may_outlast_clients = !is_held_up || (index == 0 && count > 1);
             // A point counts as tried only if the clients are still there when its fault is over.
             if mark.call.is_some()
-                || ends_in_restart && cell.course() != Course::EarlyRequest && may_outlast_clients
+                || (ends_in_restart && cell.course() != Course::EarlyRequest && may_outlast_clients)
             {
                 lasts = lasts.min(self.short_outage());
             }
 
-            let sequel = self.sequel_in_test(cell, mark, index == 0 && number % 2 == 1);
+            let follow_up = self.follow_up_in_test(cell, mark, index == 0 && number % 2 == 1);
             let until = from + lasts + self.moment(Duration::from_millis(1), RECOVERY_IN_TEST);
-            slots.push(Slot { index, count, mark, sequel, from, lasts, until });
+            slots.push(Slot { index, count, mark, follow_up, from, lasts, until });
         }
         slots
     }
@@ -199,27 +200,27 @@ impl<'a> Planner<'a> {
     }
 
     /// A restart hides what a fault did to the running host, so a strike that `is_alone` has none after it.
-    fn sequel_in_test(&mut self, cell: &CellPlan, mark: Mark<'_>, is_alone: bool) -> Sequel {
+    fn follow_up_in_test(&mut self, cell: &CellPlan, mark: Mark<'_>, is_alone: bool) -> FollowUp {
         if cell.course() == Course::ThenPowerLoss && !is_alone && self.may_add_faults() {
-            return self.draw.one_of(&[Sequel::PowerLossDuring, Sequel::PowerLossAfter]);
+            return self.draw.one_of(&[FollowUp::PowerLossDuring, FollowUp::PowerLossAfter]);
         }
 
         // With replicas, the next call at a point may be that of a host which is still up.
         let has_one_victim = cell.hosts.len() == 1 || mark.point.is_none();
         let has_room = self.rota.tuning.intensity.is_none_or(|most| most > 1);
         if cell.course() != Course::AgainInRecovery || !has_one_victim || !has_room {
-            return Sequel::None;
+            return FollowUp::None;
         }
 
         let keeps_unsynced_data = cell.situation.verbs[0] == VerbId::Crash
             && self.backend.test().is_some_and(|rules| rules.loses_power);
         if self.draw.one_in(3).is_some() {
-            Sequel::InRecovery
+            FollowUp::InRecovery
         } else if keeps_unsynced_data && mark.point.is_some_and(|point| point.routine.operation.is_on_file())
         {
-            Sequel::AtFirstSync
+            FollowUp::AtFirstSync
         } else {
-            Sequel::None
+            FollowUp::None
         }
     }
 
@@ -233,12 +234,12 @@ impl<'a> Planner<'a> {
         let mut slots: Vec<Slot<'a>> = Vec::new();
         for (index, &mark) in (0..).zip(marks) {
             let begins = slots.last().map_or(self.calm, |last| last.until);
-            let sequel = sequel(cell, index, count);
+            let follow_up = follow_up(cell, index, count);
             let is_shorter = index == shorter || index > 1;
-            let wait = mark
-                .point
-                .filter(|_| mark.position.is_some())
-                .map_or(Duration::ZERO, |point| point.period().min(WAIT_MAX));
+            let wait = match mark.point {
+                Some(point) if mark.position.is_some() => point.period().min(WAIT_MAX),
+                Some(_) | None => Duration::ZERO,
+            };
 
             if matches!(length, Length::Long | Length::Minutes) && may_extend {
                 let range_ms = match (length, count) {
@@ -252,7 +253,7 @@ impl<'a> Planner<'a> {
                     index,
                     count,
                     mark,
-                    sequel,
+                    follow_up,
                     from,
                     lasts,
                     until: from + whole_millis(wait * 2) + lasts + AFTERWARDS,
@@ -271,13 +272,15 @@ impl<'a> Planner<'a> {
                 Length::Sustained => ((5, 20), (45, 70)),
                 Length::Long | Length::Minutes => ((2, 8), (75, 88)),
             };
+
+            // `moment` only rounds here. It also uses up a draw, so `whole_millis` in its place would change the drill of a seed.
             let from = self.moment(begins, begins) + self.share(width, offset_percent);
             let lasts = self.share(width, lasts_percent).max(Duration::from_millis(1));
 
             // A fault often makes a client start its visit again. The last strike also waits for those that are overdue.
             let needed = if index + 1 == count { wait * 2 } else { wait * 3 / 4 };
             let width = if may_extend { width.max(whole_millis(needed)) } else { width };
-            slots.push(Slot { index, count, mark, sequel, from, lasts, until: begins + width });
+            slots.push(Slot { index, count, mark, follow_up, from, lasts, until: begins + width });
         }
         slots
     }
@@ -289,7 +292,7 @@ impl<'a> Planner<'a> {
         };
         let Some(gap) = gap else { return self.after(Some(routine), Duration::ZERO, slot) };
 
-        let is_early = part == Part::EarlyInGap || slot.mark.is_repeated && self.draw.one_in(2).is_some();
+        let is_early = part == Part::EarlyInGap || (slot.mark.is_repeated && self.draw.one_in(2).is_some());
         let percent = if is_early { EARLY_IN_GAP } else { END_OF_GAP };
         let delay = self.share(gap.length, percent).min((slot.until - slot.from) / 2);
         let mut start = self.after(Some(routine), delay, slot);
@@ -305,9 +308,8 @@ impl<'a> Planner<'a> {
     }
 
     fn routine(&mut self, routines: &[&'a Routine]) -> Option<&'a Routine> {
-        // A rare call may not come within the slot.
         let weighted: Vec<_> =
-            routines.iter().map(|routine| (*routine, routine.count.min(20).pow(2))).collect();
+            routines.iter().map(|routine| (*routine, weight_of_count(routine.count))).collect();
         self.draw.weighted(&weighted)
     }
 
@@ -330,17 +332,22 @@ impl<'a> Planner<'a> {
         let short_work = self.activity.short_work.as_ref();
         let Some(routine) = routine else {
             // The slots of a test lie in its work already.
-            let work = short_work.filter(|_| self.backend.test().is_none());
-            return Start::At(work.map_or(slot.from, |work| self.moment(*work.start(), *work.end())));
+            return match short_work {
+                Some(work) if self.backend.test().is_none() => {
+                    Start::At(self.moment(*work.start(), *work.end()))
+                }
+                Some(_) | None => Start::At(slot.from),
+            };
         };
 
         let (from, nth) = match short_work {
-            _ if slot.mark.call.is_some() => (Duration::ZERO, slot.mark.call.map_or(1, |call| call.nth)),
+            _ if let Some(call) = slot.mark.call => (Duration::ZERO, call.nth),
             // Faults hold short work up, so strikes are spaced by its progress and not by time. Its first quarter is served undisturbed.
             Some(work) => {
                 let progress = |index: u32| {
                     routine.count * u64::from(slot.count + 3 * index) / u64::from(4 * slot.count)
                 };
+                // Nine tenths of the time before the work began in the survey, in whole seconds.
                 let from = Duration::from_secs(millis(*work.start()) * 9 / 10_000);
                 (from, self.draw.between((progress(slot.index) + 1, progress(slot.index + 1))))
             }
@@ -355,17 +362,22 @@ impl<'a> Planner<'a> {
     }
 }
 
-/// The sequel of a strike in a drill that has several.
-fn sequel(cell: &CellPlan, index: u32, count: u32) -> Sequel {
+/// The follow-up of a strike in a drill that has several.
+fn follow_up(cell: &CellPlan, index: u32, count: u32) -> FollowUp {
     // The recovery of a dependency is not under test.
     if cell.course() == Course::AgainInRecovery && !cell.is_of_dependency && [1, 3].contains(&index) {
-        Sequel::InRecovery
+        FollowUp::InRecovery
     } else if cell.course() == Course::ThenPowerLoss && (index > 0 || count == 1) {
         // A restart would hide what the fault did to the program's memory, so the first of several strikes has none.
-        Sequel::PowerLossDuring
+        FollowUp::PowerLossDuring
     } else {
-        Sequel::None
+        FollowUp::None
     }
+}
+
+/// Prefers the calls that the survey has seen often, since a rare call may not come within a slot.
+fn weight_of_count(count: u64) -> u64 {
+    count.min(FREQUENT_CALL_COUNT).pow(2)
 }
 
 fn whole_millis(duration: Duration) -> Duration {

@@ -76,8 +76,8 @@ impl Rota<'_> {
             // The built-in clients of programs have no links of their own.
             let hosts_min = if let Backend::Programs = self.backend() { 3 } else { 2 };
             let has_peer = victims > 1 || self.like.hosts.len() >= hosts_min;
-            victims > 0 && (has_peer || properties.victim != Victim::Links)
-                || !self.roles(verb.id()).is_empty()
+            let has_victim = victims > 0 && (has_peer || properties.victim != Victim::Links);
+            has_victim || !self.roles(verb.id()).is_empty()
         };
         self.words
             .verbs
@@ -133,7 +133,7 @@ impl<'a> Planner<'a> {
         self.moment(sent.saturating_sub(MILLISECOND), sent + MILLISECOND)
     }
 
-    /// One of the points that `fits`, with one of `hosts` that came by it, and the moments at which it did.
+    /// A point that `fits`, one of `hosts` that reached it in the survey, and the moments at which that host did.
     fn any_point(
         &mut self,
         hosts: &[HostIx],
@@ -142,7 +142,7 @@ impl<'a> Planner<'a> {
         let survey = self.survey;
         let seen = |point: &'a Point| -> Vec<(HostIx, &'a [u64])> {
             let moments_of = |host: HostIx| {
-                let recorded = self.lookalikes(host).first()?;
+                let recorded = self.equivalent_hosts(host).first()?;
                 point
                     .seen
                     .iter()
@@ -168,7 +168,7 @@ impl<'a> Planner<'a> {
         Some((point, host, moments))
     }
 
-    /// One of the first times that one of these hosts comes by a point of its start.
+    /// A breakpoint at one of the first times that one of these hosts reaches a point of its start.
     pub(super) fn any_point_of_start(
         &mut self,
         phase: Phase,
@@ -181,7 +181,7 @@ impl<'a> Planner<'a> {
             return Some((point.breakpoint(hosts), host));
         }
 
-        // Later ones are the more likely to be routine.
+        // Drawing twice favours early calls. Later ones are more likely to be routine.
         let most = self.draw.between((1, moments.len() as u64));
         let nth = self.draw.between((1, most));
         Some((Breakpoint { nth, ..point.breakpoint(&[host]) }, host))
@@ -209,7 +209,7 @@ impl<'a> Planner<'a> {
         let reacts = has_peers && !causes.is_empty();
         let backend = self.backend;
         let (point, host, moments) = self.any_point(hosts, |point| {
-            point.phase == Phase::Service || reacts && point.may_be_reaction(backend)
+            point.phase == Phase::Service || (reacts && point.may_be_reaction(backend))
         })?;
 
         if point.is_rare() || point.phase != Phase::Service {
@@ -247,8 +247,12 @@ impl<'a> Planner<'a> {
         hosts: &[HostIx],
         from: Option<Duration>,
     ) -> Option<Place> {
-        let all: Vec<&'a Routine> =
-            self.survey.activity.all().filter(|routine| !self.lookalikes(routine.host).is_empty()).collect();
+        let all: Vec<&'a Routine> = self
+            .survey
+            .activity
+            .all()
+            .filter(|routine| !self.equivalent_hosts(routine.host).is_empty())
+            .collect();
         if all.is_empty() {
             return None;
         }
@@ -288,7 +292,7 @@ impl<'a> Planner<'a> {
         let (point, host, _) = self.any_point(&hosts, is_reaction)?;
 
         let service = self.stack.and_then(|stack| stack.service_of(host));
-        let on = service.map_or(self.lookalikes(host), |service| &service.hosts).to_vec();
+        let on = service.map_or(self.equivalent_hosts(host), |service| &service.hosts).to_vec();
         Some(self.hit(point.breakpoint(&on)))
     }
 
@@ -314,7 +318,7 @@ impl<'a> Planner<'a> {
         let (point, host, _) = point.expect("a victim of this verb has triggered a barrier");
 
         let breakpoint =
-            Breakpoint { from: from.map(|from| from / 2), ..point.breakpoint(self.lookalikes(host)) };
+            Breakpoint { from: from.map(|from| from / 2), ..point.breakpoint(self.equivalent_hosts(host)) };
         Place {
             start: Start::AfterEvent(Trigger::Breakpoint(breakpoint), Duration::ZERO),
             victim: Target::THERE,
@@ -323,12 +327,12 @@ impl<'a> Planner<'a> {
 
     /// The hosts on which a strike waits for a routine. Nobody knows which replica will have the role that its host had in the survey.
     pub(super) fn hosts_at(&self, routine: &Routine) -> Vec<HostIx> {
-        // The count of short work is that of one host.
-        let service = self
-            .stack
-            .filter(|_| self.activity.short_work.is_none())
-            .and_then(|stack| stack.service_of(routine.host));
-        service.map_or(self.lookalikes(routine.host), |service| &service.hosts).to_vec()
+        // In short work, a strike counts the calls of one host, so it must not wait on the whole service.
+        let service = match self.stack {
+            Some(stack) if self.activity.short_work.is_none() => stack.service_of(routine.host),
+            Some(_) | None => None,
+        };
+        service.map_or(self.equivalent_hosts(routine.host), |service| &service.hosts).to_vec()
     }
 
     /// At a breakpoint, or a little later: what a call begins often matters more than the call.
@@ -464,7 +468,9 @@ impl<'a> Planner<'a> {
         let mut other_end = self.peers(verb, host);
         if extent == Extent::Servers {
             // A role may be held by any server.
-            other_end.extend(victim.symbol().map(|_| host));
+            if victim.symbol().is_some() {
+                other_end.push(host);
+            }
             other_end.retain(|peer| !clients.contains(peer) && !victim.hosts().contains(peer));
             other_end.sort_unstable();
         } else if !other_end.is_empty() {
@@ -478,6 +484,8 @@ impl<'a> Planner<'a> {
         let other_end = Target::Hosts(other_end);
         let outbound = action.clone().with("from", one_end.clone()).with("to", other_end.clone());
         let inbound = action.with("from", other_end).with("to", one_end);
+
+        // Two draws in three take both directions, if the file allows a second fault. The others split evenly.
         match self.draw.between((1, 6)) {
             3.. if self.may_add_faults() => vec![outbound, inbound],
             1 | 3 | 5 => vec![outbound],
@@ -575,7 +583,7 @@ impl Point {
         }
     }
 
-    /// Whether a host that is up may come by it after a fault of another. The other calls of a program's start are only those of its boot.
+    /// Whether a running host may reach this point after a fault of another host. Of a program's start, only log lines can come again.
     fn may_be_reaction(&self, backend: Backend<'_>) -> bool {
         self.operation == Operation::Log || matches!(backend, Backend::Machines)
     }

@@ -14,7 +14,7 @@ use super::points::Part;
 use super::rota::CellPlan;
 use super::settings::HostSettings;
 use super::situations::{Course, LinkFault, Replicas, UNTIL_OVERTAKEN, error_reply};
-use super::slots::{RECOVERY_IN_TEST, Sequel, Slot};
+use super::slots::{FollowUp, RECOVERY_IN_TEST, Slot};
 use super::space::symbol;
 use super::survey::Phase;
 use crate::model::file::Table;
@@ -162,19 +162,19 @@ impl<'a> Planner<'a> {
         let mut start = self.at_point(slot);
         let target = self.victim(cell, &mut start, slot, round);
 
-        let is_supervised = slot.sequel == Sequel::InRecovery && self.backend.test().is_none();
+        let is_supervised = slot.follow_up == FollowUp::InRecovery && self.backend.test().is_none();
         let lasts = if is_supervised { slot.lasts.min(BEFORE_SUPERVISOR) } else { slot.lasts };
         self.fault(episode, cell, start, target.clone(), lasts);
 
-        let power_loss_delay = match slot.sequel {
-            Sequel::InRecovery => return self.during_recovery(episode, cell, target.hosts(), lasts),
-            Sequel::AtFirstSync => return self.at_first_sync(episode, cell.hosts[0]),
-            Sequel::PowerLossDuring if target.symbol().is_none() => Some(self.share(lasts, (50, 99))),
-            Sequel::PowerLossAfter if target.symbol().is_none() => {
+        let power_loss_delay = match slot.follow_up {
+            FollowUp::InRecovery => return self.during_recovery(episode, cell, target.hosts(), lasts),
+            FollowUp::AtFirstSync => return self.at_first_sync(episode, cell.hosts[0]),
+            FollowUp::PowerLossDuring if target.symbol().is_none() => Some(self.share(lasts, (50, 99))),
+            FollowUp::PowerLossAfter if target.symbol().is_none() => {
                 Some(lasts + self.moment(MILLISECOND, RECOVERY_IN_TEST.min(self.short_outage())))
             }
-            Sequel::None if cell.course() == Course::DuringStart => Some(self.share(lasts, (0, 15))),
-            Sequel::None | Sequel::PowerLossDuring | Sequel::PowerLossAfter => None,
+            FollowUp::None if cell.course() == Course::DuringStart => Some(self.share(lasts, (0, 15))),
+            FollowUp::None | FollowUp::PowerLossDuring | FollowUp::PowerLossAfter => None,
         };
 
         let mut elapsed = Duration::ZERO;
@@ -261,7 +261,9 @@ impl<'a> Planner<'a> {
             Replicas::All if needs == Some(Facility::Streams) => return self.with_some_clients(cell),
             Replicas::All => return Target::Hosts(cell.hosts.clone()),
             Replicas::One => return Target::Hosts(vec![in_turn(cell, round)]),
-            Replicas::Machine if !cell.volume_sharers.is_empty() && slot.sequel != Sequel::InRecovery => {
+            Replicas::Machine
+                if !cell.volume_sharers.is_empty() && slot.follow_up != FollowUp::InRecovery =>
+            {
                 return Target::Hosts(with_sharers(cell));
             }
             Replicas::Varying | Replicas::RoleHolder | Replicas::Machine => {
@@ -270,7 +272,7 @@ impl<'a> Planner<'a> {
         };
 
         // The steps that follow have to name the same hosts.
-        let needs_names = slot.sequel != Sequel::None;
+        let needs_names = slot.follow_up != FollowUp::None;
         let mut roles = self.rota.roles(cell.verb.id());
         roles.retain(|role| role.hosts.iter().all(|host| cell.hosts.contains(host)));
         let watched = if let Start::AfterEvent(trigger, _) = start { trigger.hosts() } else { Vec::new() };

@@ -14,7 +14,7 @@ use crate::model::record::{Call, Record};
 use crate::model::scenario::Operation;
 
 impl Survey {
-    /// Of the run of [`Survey::drill`], with its story and its calls. `rota` has no survey yet.
+    /// Surveys the run of [`Survey::drill`], whose record has its story and its calls. `rota` has no survey yet.
     pub(crate) fn of(rota: Rota<'_>, record: &Record) -> Self {
         let like = rota.like;
         let limit_us = micros(observed(like, rota.words));
@@ -59,7 +59,7 @@ impl Survey {
         points.retain(|point| {
             let is_of_a_role = point.seen.len() < replicas(point.seen[0].0);
             let is_news = !at_boot.contains(&(point.object.clone(), hosts(point)));
-            point.operation != Operation::Log || point.is_rare() && (is_of_a_role || is_news)
+            point.operation != Operation::Log || (point.is_rare() && (is_of_a_role || is_news))
         });
         Self {
             points,
@@ -88,12 +88,12 @@ fn callees_by_request(calls: &[Call]) -> BTreeMap<String, BTreeSet<usize>> {
     callees
 }
 
-/// The calls with the shapes of their objects, each as a call of the first of its host's [lookalikes](Rota::lookalikes).
+/// Normalises calls: an object becomes its shape, and a host the first of its [equivalent hosts](Rota::equivalent_hosts).
 pub(super) fn reduced(rota: Rota<'_>, calls: &[Call]) -> Vec<Call> {
-    let lookalikes = rota.lookalikes();
+    let equivalent_hosts = rota.equivalent_hosts();
 
     let reduce = |call: &Call| Call {
-        host: lookalikes.get(call.host).map_or(call.host, |hosts| hosts[0].0),
+        host: equivalent_hosts.get(call.host).map_or(call.host, |hosts| hosts[0].0),
         object: shape(call),
         site: String::new(),
         exchange: call.exchange.clone(),

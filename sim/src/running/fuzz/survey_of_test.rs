@@ -67,16 +67,16 @@ impl Survey {
     }
 }
 
-/// What each host uses. A replica is taken to use what any of its lookalikes does.
+/// What each host uses. A replica is taken to use what any of its equivalent hosts does.
 fn facilities(rota: Rota<'_>, calls: &[Call]) -> Vec<(HostIx, Facility)> {
-    let lookalikes = rota.lookalikes();
+    let equivalent_hosts = rota.equivalent_hosts();
 
     let mut used = Vec::new();
     for call in calls {
         if let Some(facility) = Facility::of_call(call.operation)
             && !used.contains(&(HostIx(call.host), facility))
         {
-            used.extend(lookalikes[call.host].iter().map(|host| (*host, facility)));
+            used.extend(equivalent_hosts[call.host].iter().map(|host| (*host, facility)));
         }
     }
     used
@@ -91,17 +91,19 @@ fn contexts(calls: &[Call]) -> Vec<Option<Operation>> {
             return None;
         }
         let before = previous.insert(call.host, call.operation)?;
-        (before.is_on_file() || call.operation.is_on_file()).then_some(before)
+        if before.is_on_file() || call.operation.is_on_file() { Some(before) } else { None }
     };
     calls.iter().map(context).collect()
 }
 
 /// The file operations that hosts make before they first use the network, each also as `any`: a recovery may make others in their place.
 fn calls_of_start(original: &[Call], reduced: &[Call]) -> Vec<Call> {
+    assert_eq!(original.len(), reduced.len(), "each call has its reduced form at the same position");
+
     let mut started: Vec<usize> = Vec::new();
     let mut calls = Vec::new();
 
-    // Lookalikes start alike, so the one that stands for them is enough.
+    // Equivalent hosts start alike, so the one that stands for them is enough.
     let own = original.iter().zip(reduced).filter(|(original, reduced)| original.host == reduced.host);
     for (_, call) in own.filter(|(_, call)| call.operation != Operation::Barrier) {
         if started.contains(&call.host) {

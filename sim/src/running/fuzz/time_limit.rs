@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use crate::model::scenario::{Breakpoint, Dialect, DrillSpec, Start};
 
-/// Shortens the waits and faults that cannot be over by the time limit. No file may have those, and a finding has to be a file.
+/// Shortens the waits and faults that cannot be over by the time limit. A scenario file may not have such steps, and every
+/// finding has to be a valid file.
 pub(super) fn end_in_time(scenario: &mut DrillSpec, words: &Dialect) {
     let mut left = scenario.time_limit;
     for step in &mut scenario.steps {
@@ -18,12 +19,11 @@ pub(super) fn end_in_time(scenario: &mut DrillSpec, words: &Dialect) {
                 left -= *wait;
             }
         }
-        // Who gives up is restarted a millisecond before the end, and must not meet the fault again.
+
+        // A node that gives up is restarted a millisecond before the end, and must not meet the fault again.
         let gives_up = words.capabilities.programs && step.action.verb.id().may_give_up();
-        let left = left
-            .checked_sub(Duration::from_millis(2))
-            .filter(|early| gives_up && !early.is_zero())
-            .unwrap_or(left);
-        step.lasts = step.lasts.map(|lasts| lasts.min(left));
+        let before_restart = left.saturating_sub(Duration::from_millis(2));
+        let longest = if gives_up && !before_restart.is_zero() { before_restart } else { left };
+        step.lasts = step.lasts.map(|lasts| lasts.min(longest));
     }
 }

@@ -1,7 +1,7 @@
 //! Writes to an SQLite file. Requests that wait for it at the same time share one transaction, and so one sync of the disk.
 //!
 //! A request locks the file, joins the open group or begins one, does its work, and queues again. The first member to get the lock
-//! back commits for all. So nobody waits for company, and a group is as large as the queue was.
+//! back commits for all. So no request waits for others to arrive, and a group is as large as the queue was.
 //!
 //! Invariants:
 //! - A request that fails is undone alone. The first of a group has the transaction for that, and each later one a savepoint.
@@ -51,12 +51,12 @@ struct Group {
     is_in_use: bool,
     /// The slot of the position, and its count after the latest member.
     counted: Option<((String, i64), u64)>,
-    /// It gets one value, when the group ends. If it is dropped before, the outcome is unknown.
+    /// Sends one value, when the group ends. If the sender is dropped before that, the outcome is unknown.
     outcome: watch::Sender<Option<Result<(), String>>>,
     _turn: Option<OwnedMutexGuard<()>>,
 }
 
-/// One of [`Writer::jobs`].
+/// Counts a job in [`Writer::jobs`] until it is dropped.
 struct Present<'a>(&'a Writer);
 
 impl Drop for Present<'_> {
@@ -147,7 +147,7 @@ impl Ledger {
                 biased;
                 _ended = outcome.changed() => {}
                 mut state = writer.queue.lock(Priority::Caller) => {
-                    // Otherwise the open group is a later one.
+                    // If our group has ended meanwhile, any open group is a later one, which its own members commit.
                     if matches!(outcome.has_changed(), Ok(false)) {
                         self.commit_group(&mut state).await;
                     }
@@ -227,7 +227,7 @@ impl Ledger {
             return state.fail(Failure::from(why).to_string()).await;
         }
 
-        // The file may have disappeared since it accepted this.
+        // The file may have disappeared since it took the commit, so the members get the result of one more check.
         let group = state.group.take().expect("a group has begun");
         group.outcome.send_replace(Some(state.file.check()));
     }

@@ -4,6 +4,8 @@
 //! connection, the server would fill up with the node's sessions. So a commit without an answer keeps its place in the pool, until
 //! another session sees that it has ended.
 //!
+//! A *place* is one of the pool's connection slots.
+//!
 //! Invariant: one place never has a commit that writes. It serves reads, and finds out when the other places are free again.
 //!
 //! Absent: terminating such a session. That would show its transaction to readers, although no standby has it.

@@ -35,9 +35,9 @@ pub(in crate::store) struct Pipeline<'a, C> {
 pub(in crate::store) struct Progress {
     /// The statements that it was given, apart from those that it still holds.
     pub(in crate::store) submitted: usize,
-    /// Those of them that have succeeded.
+    /// The submitted statements that have succeeded.
     pub(in crate::store) completed: usize,
-    /// The keys and rows that they carried, as a measure of the work.
+    /// The keys and rows of the submitted statements, as a measure of the work.
     pub(in crate::store) size: usize,
 }
 
@@ -96,7 +96,7 @@ impl<C: Batching> Sql for Pipeline<'_, C> {
 
         let expected = all.len();
         let mut replies = Vec::with_capacity(expected);
-        // Boxed, because every function that reads a table would otherwise have room for it.
+        // Boxed, because this future would otherwise enlarge that of every function that reads a table.
         let sent = Box::pin(self.send(all, &mut replies)).await;
         self.progress.completed += replies.len();
         sent?;

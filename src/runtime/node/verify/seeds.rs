@@ -35,7 +35,7 @@ impl Seeds {
         let named_seeds = cluster.shared.look().named_seeds.clone();
         let is_looking_up = self.has_names && named_seeds.is_none();
 
-        // A seed that does not net itself still passes on the records of those that do.
+        // A seed without netting still passes on the records of the nodes that have it.
         let addrs = [self.addrs.clone(), named_seeds.unwrap_or_default(), users_of(cluster, ledger)].concat();
         is_looking_up || addrs.into_iter().any(|addr| !is_heard(addr) && !has_failed(addr))
     }

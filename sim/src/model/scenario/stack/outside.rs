@@ -14,7 +14,7 @@ const DEFAULTS: &str = r#"
     dependency = true
     faults = ["network", "stop", "pause"]
 "#;
-/// The program of a stand-in's host. It is there for the faults of a process.
+/// The program of a stand-in's host, which gives `stop` and `pause` a process to act on.
 const IDLE_PROGRAM: &str = "program = 'sleep infinity'";
 
 /// What the application promises about the calls that its writes cause.
@@ -97,7 +97,9 @@ impl Service {
     /// Whether the built-in clients follow its calls. Only they can tell a mock of a provider from a store.
     #[doc(hidden)]
     pub const fn may_have_effects(&self) -> bool {
-        self.effects.delivery.is_some() || self.outside.is_some() || self.is_dependency && !self.is_ready_made
+        self.effects.delivery.is_some()
+            || self.outside.is_some()
+            || (self.is_dependency && !self.is_ready_made)
     }
 
     pub(super) fn is_stand_in(&self) -> bool {
@@ -142,12 +144,14 @@ impl Stack {
         const OWN_KEYS: [&str; 2] = [HOST.name, ANSWER.name];
 
         let is_real = ["program", "image"].iter().any(|key| section.get(key).is_some());
+
+        // The other keys of a real server are those of any service, which `add_service` checks.
         let mut own = section.clone();
         own.entries.retain(|entry| !is_real || OWN_KEYS.contains(&entry.key.as_str()));
         let fields =
             Fields::open(&own, STAND_IN, "an outside service without a `program`", entry.key_span, problems);
 
-        if let Some(answer) = fields.entry(ANSWER.name).filter(|_| is_real) {
+        if is_real && let Some(answer) = fields.entry(ANSWER.name) {
             problems
                 .add(
                     answer.key_span,
@@ -159,7 +163,7 @@ impl Stack {
         let routes = fields.table(ANSWER.name, problems).map_or(&[][..], |(_, routes)| &routes.entries);
         let answers = routes.iter().filter_map(|route| read_answer(route, problems)).collect();
 
-        // Unknown keys of a stand-in have been reported.
+        // Unknown keys of a stand-in have been reported above, and must not be reported again.
         let mut table = section.clone();
         table.entries.retain(|entry| {
             !OWN_KEYS.contains(&entry.key.as_str())
@@ -196,7 +200,7 @@ impl Stack {
         }
     }
 
-    /// A `delivery` is about the writes of a built-in client.
+    /// Reports each `delivery` in a stack without a built-in client, since only the writes of such a client are checked against it.
     pub(super) fn check_deliveries(&self, problems: &mut Problems) {
         if !self.built_in.is_empty() {
             return;

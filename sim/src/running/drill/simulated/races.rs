@@ -49,7 +49,7 @@ impl<S: System> Simulated<'_, S> {
         self.run_for_client(|races| races.has_overlapped.take()).unwrap_or(true)
     }
 
-    /// Runs without steps until a client has said what `take` looks for. `None` if the run ends before.
+    /// Runs without firing steps until `take` finds a client's result. `None` if the run ends first.
     fn run_for_client<T>(&mut self, take: impl Fn(&mut Races) -> Option<T>) -> Option<T> {
         loop {
             self.run_until(self.now().after(ADVANCE_EVERY));
@@ -85,7 +85,7 @@ impl<S: System> Simulated<'_, S> {
         let linux = S::linux().expect("only programs have built-in clients");
 
         let result = linux.in_a_copy(&mut || {
-            // A look waits for a moment of the original, and has its own files to write when it ends.
+            // `look` waits for a moment of the original run. Its state is leaked here, so that the copy does not write its files.
             std::mem::forget(std::mem::take(&mut self.hold));
             progress::set_stage(None);
 
