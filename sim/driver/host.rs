@@ -13,7 +13,7 @@ use firedrill_world::{Boot, Duration, HostIx, Machine, Seed, Source, Startup, Tr
 use crate::clock::SimulatedClock;
 use crate::disk::SimulatedDisk;
 use crate::net::SimulatedNet;
-use crate::probe::{Probe, SharedBench, StrictCodec};
+use crate::probe::{NUMBER_BYTES, Probe, SharedBench, StrictCodec};
 use crate::world::SharedWorld;
 
 /// A driver cannot start on a full disk. A supervisor tries again after this time, which is systemd's default.
@@ -78,7 +78,10 @@ impl<M: Machine + 'static> Program<M> {
         let codec =
             StrictCodec { codec: Arc::clone(&self.codec), frame_bytes_max: self.config.frame_limit() };
         let (driver, handle) =
-            Driver::start(self.config.clone(), environment, codec, |startup| self.boot(startup)).await?;
+            Driver::start(self.config.clone().with_room_for(NUMBER_BYTES), environment, codec, |startup| {
+                self.boot(startup)
+            })
+            .await?;
 
         let node = &mut self.bench.borrow_mut().nodes[host.0];
         if std::mem::take(&mut node.must_stop) {

@@ -189,6 +189,9 @@ fn receivers<'a>(to: &'a To, hosts: &'a [SocketAddr]) -> impl Iterator<Item = Ho
     addresses.iter().filter_map(|address| hosts.iter().position(|host| host == address)).map(HostIx)
 }
 
+/// What [`StrictCodec`] appends to each message. It does not count towards the user's limits.
+pub(crate) const NUMBER_BYTES: usize = size_of::<u64>();
+
 /// The user's codec. In production its errors cost a message and a line in the log, but a drill has to fail with their cause.
 pub(crate) struct StrictCodec<M: Machine> {
     pub(crate) codec: Arc<dyn Codec<M>>,
@@ -203,7 +206,6 @@ impl<M: Machine + 'static> Codec<Probe<M>> for StrictCodec<M> {
         let kind = M::frame_kind(message);
         let encoded = self.codec.encode_message(message);
         let mut bytes = encoded.unwrap_or_else(|error| panic!("the codec cannot encode a `{kind}`: {error}"));
-        bytes.extend(number.to_le_bytes());
 
         assert!(
             bytes.len() <= self.frame_bytes_max,
@@ -211,6 +213,8 @@ impl<M: Machine + 'static> Codec<Probe<M>> for StrictCodec<M> {
             bytes.len(),
             self.frame_bytes_max
         );
+
+        bytes.extend(number.to_le_bytes());
         Ok(bytes)
     }
 

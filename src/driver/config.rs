@@ -105,6 +105,20 @@ impl Config {
         self.frame_bytes_max
     }
 
+    /// Raises the limits for a codec that appends so many bytes to each message.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_room_for(self, bytes: usize) -> Self {
+        // A limit that is too high has to be refused as the user wrote it.
+        if self.validate().is_err() {
+            return self;
+        }
+
+        let frame_bytes_max = (self.frame_bytes_max + bytes).min(FRAME_BYTES_LIMIT);
+        let queue_bytes_max = self.queue_bytes_max.max(frame_bytes_max);
+        Self { frame_bytes_max, queue_bytes_max, ..self }
+    }
+
     pub(crate) fn own_peer(&self) -> &Peer {
         &self.peers[self.own]
     }

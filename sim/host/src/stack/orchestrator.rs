@@ -444,6 +444,10 @@ impl Orchestrator<Host> for Orchestration {
         Volumes::sharers_of(writer.0).into_iter().map(HostIx).collect()
     }
 
+    fn end_slow_recovery(&mut self) {
+        self.patience = self.timeout;
+    }
+
     fn hold_clients(&mut self) {
         self.holds_clients = true;
     }

@@ -149,7 +149,10 @@ impl Jobs {
         let mut of_effects = Verdicts::default();
         loop {
             let judgement = if order.check == BuiltInCheck::CountEffects {
-                of_effects = self.audit_effects(io, &effects, &ledger, order).await;
+                // Without the counts, no effect could be told to be lost.
+                of_effects = self.audit_effects(io, &effects, &ledger, order).await.unwrap_or_else(|why| {
+                    Verdicts::unread(&format!("cannot count jobs: `count` {}", why.how))
+                });
                 Judgement::Undecided
             } else if BuiltInCheck::OF_EFFECTS.contains(&order.check) {
                 of_effects.of(order.check)
@@ -267,6 +270,22 @@ impl Jobs {
         });
 
         (Job { id, sent_at, accepted_at: result.is_ok().then(|| io.drill_time()) }, result)
+    }
+
+    /// As [`Self::counts`], but asks again after a failure, for up to `limit`.
+    async fn counts_within(
+        &self,
+        io: &Io,
+        ids: &[u64],
+        limit: Duration,
+    ) -> Result<BTreeMap<u64, u64>, Refusal> {
+        let since = io.now();
+        loop {
+            let counts = self.counts(io, ids).await;
+            if counts.is_ok() || !io.back_off(since, limit).await {
+                return counts;
+            }
+        }
     }
 
     /// How often each of these jobs was done.

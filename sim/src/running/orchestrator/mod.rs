@@ -165,6 +165,9 @@ pub trait Orchestrator<M: Machine> {
         Vec::new()
     }
 
+    /// The time for a slow recovery has passed in vain, so checks get only their usual time.
+    fn end_slow_recovery(&mut self) {}
+
     /// Keeps clients at work in the next recovery, until they are released.
     fn hold_clients(&mut self) {}
 

@@ -32,6 +32,11 @@ pub(in crate::workloads) struct Wording {
 pub(in crate::workloads) struct Verdicts(BTreeMap<BuiltInCheck, Judgement>);
 
 impl Verdicts {
+    /// No check could run, for this reason.
+    pub(in crate::workloads) fn unread(why: &str) -> Self {
+        Self(BuiltInCheck::OF_EFFECTS.map(|check| (check, Judgement::Unread(why.to_owned()))).into())
+    }
+
     pub(in crate::workloads) fn of(&self, check: BuiltInCheck) -> Judgement {
         self.0.get(&check).cloned().unwrap_or(Judgement::Undecided)
     }

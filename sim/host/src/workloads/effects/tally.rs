@@ -234,6 +234,10 @@ impl Effects {
                 continue;
             }
 
+            if units.values().any(|unit| shares_id(unit, effect, &units)) {
+                tally.doubts.insert(position, "it names an id that the service has given to several writes");
+            }
+
             for group in groups(position, effect, &occurrences, &journal.writes, &units) {
                 surplus.extend(group.surplus());
                 for cause in group.lacking() {
@@ -297,6 +301,15 @@ impl Effects {
     }
 }
 
+/// Whether the calls of an effect name a unit by an id that another unit has too. A service can give an id out again after it has lost a write.
+fn shares_id(unit: &Unit, effect: &Effect, units: &BTreeMap<u64, &Unit>) -> bool {
+    let Link::Value { position, .. } = effect.link else { return false };
+
+    let id = &unit.marks.values[position];
+    id.is_some()
+        && units.values().any(|other| other.number != unit.number && other.marks.values[position] == *id)
+}
+
 /// One group for each unit, or a single group if only their times tie the calls to writes.
 fn groups<'a>(
     position: usize,
@@ -316,12 +329,10 @@ fn groups<'a>(
 
     let group_of = |unit: &&Unit| {
         if let Link::Value { position, .. } = effect.link {
-            // A service can give an id out again after it has lost a write.
-            let value = unit.marks.values[position].as_ref()?;
-            let holders = units.values().filter(|other| other.marks.values[position].as_ref() == Some(value));
-            if holders.count() > 1 {
-                return None;
-            }
+            unit.marks.values[position].as_ref()?;
+        }
+        if shares_id(unit, effect, units) {
+            return None;
         }
 
         let calls =

@@ -140,18 +140,11 @@ impl<'a> Audit<'a> {
     }
 
     async fn patient_counts(&self, ids: &[u64]) -> Result<BTreeMap<u64, u64>, Failure> {
-        let since = self.io.now();
-        loop {
-            match self.jobs.counts(self.io, ids).await {
-                Ok(counts) => return Ok(counts),
-                Err(_) if self.io.back_off(since, self.order.recovers_within).await => {}
-                Err(why) => {
-                    let waited = time(self.order.recovers_within);
-                    let fact = format!("cannot count jobs for {waited}: `count` {}", why.how);
-                    return Err(Failure::new(COUNT, &why.symptom, fact));
-                }
-            }
-        }
+        let limit = self.order.recovers_within;
+        self.jobs.counts_within(self.io, ids, limit).await.map_err(|why| {
+            let fact = format!("cannot count jobs for {}: `count` {}", time(limit), why.how);
+            Failure::new(COUNT, &why.symptom, fact)
+        })
     }
 
     /// Waits until these jobs are done, and notes those that were slow. Returns those that are not done after `limit`.

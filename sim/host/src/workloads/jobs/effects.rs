@@ -6,7 +6,7 @@ use std::ops::RangeInclusive;
 use firedrill::say::moment;
 use firedrill_world::{Duration, Instant};
 
-use super::{Job, Jobs, SUBMIT};
+use super::{Job, Jobs, Refusal, SUBMIT};
 use crate::workloads::effects::{
     Effects, Experiment, Marks, Sample, Status, Unit, Verdicts, Violation, Wording,
 };
@@ -59,12 +59,12 @@ impl Jobs {
         effects: &Effects,
         ledger: &[Job],
         order: CheckOrder,
-    ) -> Verdicts {
+    ) -> Result<Verdicts, Refusal> {
         let is_alone = order.is_alone && !io.mailbox().has_overlapped;
         let ids: Vec<u64> = ledger.iter().map(|job| job.id).collect();
 
         let since = io.now();
-        let mut counts = self.counts(io, &ids).await.unwrap_or_default();
+        let mut counts = self.counts_within(io, &ids, order.recovers_within).await?;
         let tally = loop {
             let units: Vec<Unit> = ledger.iter().map(|job| self.unit(io, job, &counts)).collect();
             let tally = effects.tally(&io.mailbox().journal, &units, is_alone);
@@ -76,7 +76,7 @@ impl Jobs {
             let mut suspects: Vec<u64> = tally.violations.iter().map(|violation| violation.unit).collect();
             suspects.retain(|id| counts.get(id) == Some(&0));
             if !suspects.is_empty() {
-                counts.extend(self.counts(io, &suspects).await.unwrap_or_default());
+                counts.extend(self.counts_within(io, &suspects, order.recovers_within).await?);
             }
         };
 
@@ -92,7 +92,7 @@ impl Jobs {
                 };
             Wording { label: SUBMIT.to_owned(), history, attempts: Vec::new() }
         };
-        effects.conclude(io, &tally, io.now().since(since), wording)
+        Ok(effects.conclude(io, &tally, io.now().since(since), wording))
     }
 
     /// A job that was accepted and never done is a matter for the checks of jobs.

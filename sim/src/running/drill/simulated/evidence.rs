@@ -25,7 +25,7 @@ impl<S: System> Simulated<'_, S> {
         if self.events.violation.as_ref().is_some_and(gives_way) && !self.is_known(&violation) {
             self.events.violation = None;
         }
-        self.events.violated(self.now(), violation);
+        self.events.violated(self.now(), self.mention_slow_recovery(violation));
     }
 
     /// Whether a violation is only another view of a known one.

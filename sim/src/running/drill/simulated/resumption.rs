@@ -54,6 +54,8 @@ pub(super) struct Resumption {
     pub(super) outages: Vec<(String, Instant)>,
     /// The outages that have outlasted the time for recovery.
     overdue: Vec<Outage>,
+    /// Whether a service has used up the time for a slow recovery, so that later phases do not grant that time again.
+    pub(super) is_stuck: bool,
     repeats: usize,
 }
 
@@ -266,7 +268,26 @@ impl<'s, S: System> Simulated<'s, S> {
                 format!("{service} still fails requests, and the time for recovery is over")
             });
         }
+
+        // Nobody knows whether a service can do without a host that is down.
+        if !outages.is_empty() && self.missing().is_empty() && self.scenario.slow_recovery_limit().is_some() {
+            self.resumption.is_stuck = true;
+            self.orchestrator.iter_mut().for_each(|orchestrator| orchestrator.end_slow_recovery());
+        }
         self.resumption.overdue = outages;
+    }
+
+    /// Adds to a failure that the short wait in its message is not the first.
+    pub(super) fn mention_slow_recovery(&self, mut violation: BrokenRule) -> BrokenRule {
+        if self.resumption.is_stuck
+            && violation.oracle != RESUMES.name
+            && let Some(outage) = self.resumption.overdue.first()
+            && let Some(limit) = self.scenario.slow_recovery_limit()
+        {
+            let service = &outage.listener.service;
+            violation.fact += &format!("; before that, {service} had failed requests for {}", time(limit));
+        }
+        violation
     }
 
     pub(in crate::running::drill) const fn has_given_up_on_a_service(&self) -> bool {

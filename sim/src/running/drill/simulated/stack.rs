@@ -37,7 +37,11 @@ impl<S: System> Simulated<'_, S> {
         self.orchestrator.iter_mut().for_each(|orchestrator| orchestrator.enter(phase, self.sim.event()));
     }
 
+    /// Zero if the stack has no such time, or has used it up.
     pub(in crate::running::drill) fn slow_recovery_limit(&self) -> Duration {
+        if self.resumption.is_stuck {
+            return Duration::ZERO;
+        }
         self.scenario.slow_recovery_limit().unwrap_or_default()
     }
 

@@ -131,6 +131,11 @@ impl<'a> Judge<'a> {
         Ok(Self { pair, reads_after, serial, played: RefCell::default() })
     }
 
+    /// Whether the run has ended in a serial trial, so that an interleaving could not be compared with it.
+    pub(super) fn lacks_a_comparison(&self) -> bool {
+        self.played.borrow().iter().any(|(_, outcome)| outcome.is_none())
+    }
+
     /// The steps of a request that runs alone.
     pub(super) fn steps_of(&self, side: Side) -> &[Step] {
         let outcome = &self.serial[side.index()];

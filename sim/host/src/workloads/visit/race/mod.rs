@@ -141,7 +141,11 @@ async fn try_interleavings(pair: &Pair<'_>, findings: &mut Findings) {
     let judge = match Judge::new(pair).await {
         Ok(judge) => judge,
         // A service with sticky sessions refuses the request on another replica, and has been tried on one.
-        Err(_) if findings.interleavings > 0 => return,
+        Err(why) if findings.interleavings > 0 => {
+            let pair = pair.order.race.describe();
+            findings.warnings.insert(format!("the race of {pair} was not tried in every variant: {why}"));
+            return;
+        }
         Err(why) => {
             findings.verdict = RaceVerdict::Unplayable(why);
             return;
@@ -174,6 +178,12 @@ async fn try_interleavings(pair: &Pair<'_>, findings: &mut Findings) {
             Overlap::OtherWaited => first_hold = first_hold.or(Some((held, point))),
             Overlap::NotHeld => {}
         }
+    }
+
+    if judge.lacks_a_comparison() {
+        let why = "the run has ended in a serial order of the requests, so an interleaving could not be compared with it";
+        findings.verdict = RaceVerdict::Unplayable(why.to_owned());
+        return;
     }
 
     // No trial was concurrent, as the other request always waited. If it waited for a deliberate lock, the check still holds.
