@@ -2,6 +2,7 @@
 
 use std::process::Command;
 
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 const HEAD: &str = "\
 # Commands
 

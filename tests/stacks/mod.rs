@@ -31,6 +31,7 @@ mod secrets;
 mod services;
 mod shorthand;
 mod situations;
+mod stuck;
 mod suspects;
 mod visits;
 mod volumes;

@@ -210,6 +210,26 @@ fn the_calls_of_jobs_to_a_mock_are_counted_too() {
     assert_has(&run["violation"], "finds an outside effect twice: `POST /send` of mail");
 }
 
+#[tier::ci]
+#[test]
+fn a_count_that_fails_now_and_then_hides_no_lost_effect_of_a_job() {
+    let text = "service.mail = { program = 'python3 -S mock.py', ready.port = 9000, dependency = true, delivery = 'at-least-once' }
+        [jobs]
+        submit = 'curl -sS mail:9000/send -d job={id}; echo {id} >>jobs.txt'
+        count = 'sh count.sh'
+        setup = ': >jobs.txt'
+        delivery = 'at-least-once'
+        [liveness]
+        settle_within = '5s'";
+    // After the three jobs of the set-up, every second call fails.
+    let count =
+        "test $(wc -l <jobs.txt) -gt 3 && rm answered 2>/dev/null && exit 1; touch answered; cat jobs.txt";
+
+    let stack = Stack::new(text).with("mock.py", MOCK).with("count.sh", count);
+    let run = with_steps(stack, "{ at = '1s', error_reply = { target = 'mail', times = 1 } }").run(1);
+    assert_has(&run["violation"], "no outside effect is lost");
+}
+
 #[test]
 fn a_delivery_that_nothing_is_tied_to_does_not_pass() {
     let jobs = "jobs = { submit = 'echo {id} >>jobs.txt', count = 'cat jobs.txt', setup = ': >jobs.txt', delivery = 'exactly-once' }";

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
+use super::situations::edited;
 use super::{IDLE, Stack};
 
 const FUZZ: &str = "fuzz stack.toml --faults stop,pause --seeds 0..8";
@@ -27,10 +28,15 @@ fn command(stack: &Stack, arguments: &str) -> Command {
     command
 }
 
-/// How often a command that fails plays the set-up, by the system calls of all its processes.
+/// How often a command that fails plays the set-up.
 fn setups(stack: &Stack, arguments: &str) -> usize {
+    markers(stack, arguments, 1)
+}
+
+/// How often the runs of a command make the directory `marker`, by the system calls of all its processes.
+fn markers(stack: &Stack, arguments: &str, exit_code: i32) -> usize {
     let output = command(stack, arguments).env("FIREDRILL_STRACE", "/dev/stdout").output().unwrap();
-    assert_eq!(output.status.code(), Some(1));
+    assert_eq!(output.status.code(), Some(exit_code));
     String::from_utf8_lossy(&output.stdout).matches("mkdir(\"marker\"").count()
 }
 
@@ -97,8 +103,41 @@ fn explain_plays_one_shared_set_up_and_one_for_the_determinism_check() {
 
 #[tier::ci]
 #[test]
-fn a_campaign_plays_further_set_ups_only_for_the_determinism_check_and_the_artifact() {
-    assert_eq!(setups(&fears_a_restart(""), &format!("{FUZZ} --fail-fast -j1")), 3);
+fn a_campaign_plays_a_second_set_up_only_to_show_that_its_finding_repeats() {
+    assert_eq!(setups(&fears_a_restart(""), &format!("{FUZZ} --fail-fast -j1")), 2);
+}
+
+/// A stack whose drills may be as long as they need, and that makes the directory `marker` in each run that lasts this many seconds.
+fn with_marker_at(seconds: u32, text: &str) -> Stack {
+    let clock = format!(
+        "client.clock = {{ program = 'sh -c \"sleep {seconds}; mkdir marker; sleep 9999\"', ends = false }}"
+    );
+    edited(Stack::new(&format!("{clock}\n{text}")), "time_limit = '5s'", "")
+}
+
+#[tier::ci]
+#[test]
+fn an_expensive_finding_is_shrunk_without_repeating_its_whole_load() {
+    let text = "service.app = { setup = 'dd if=/dev/zero of=/dev/null bs=1 count=30000', program = 'sh app' }
+        check = [{ name = 'sound', on = 'app', after_recovery = 'test $(wc -l <starts) = 1' }]";
+    let stack = with_marker_at(20, text).with("app", "echo >>starts; exec sleep 9999");
+
+    // These are the survey, the drill, the drill without its faults, and the drill with a trace of its calls.
+    assert_eq!(markers(&stack, "fuzz stack.toml --faults stop --seeds 0..4 --fail-fast -j1", 1), 4);
+}
+
+#[tier::ci]
+#[test]
+fn a_longer_try_at_ageing_continues_the_shorter_one() {
+    // The first try ends 50 s after the rotation, which is too soon to be sure that no other rare call follows.
+    let app = "n=0; while sleep 1; do echo x >>log; n=$((n + 1)); test $n = 250 && mv log old; done";
+    let stack =
+        with_marker_at(100, "service.app = { program = 'sh app', restart = 'on-failure' }").with("app", app);
+
+    // This seed has no aged drill, and does not judge a situation.
+    let fuzz = "fuzz stack.toml --faults crash --seeds 2 -j1";
+    assert_eq!(stack.json(fuzz, 4)["survival"]["age"]["ran_us"], 900_000_000);
+    assert_eq!(markers(&stack, fuzz, 4), 1);
 }
 
 #[tier::ci]

@@ -200,3 +200,15 @@ fn a_server_that_ignores_the_repeated_get_even_without_faults_is_not_blamed() {
     // With the request in `[resumes]`, it would be.
     after_a_crash("store", "app picky", "browse", 3);
 }
+
+#[tier::ci]
+#[test]
+fn a_service_that_stays_stuck_gets_the_time_for_a_slow_recovery_only_once() {
+    let check = "[[check]]\nname = 'done'\nafter_recovery = 'exit 75'\n";
+    let run =
+        shop("store", "app hangs", "load", &format!("dependency = true\n{check}{RESUMES}{CRASH}")).run(1);
+
+    let violation = &run["violation"];
+    assert_has(&violation["fact"], "before that, app had failed requests for 1200 s");
+    assert!(violation["at_us"].as_u64() < Some(1_500_000_000), "{violation}");
+}

@@ -112,6 +112,13 @@ fn a_panic_and_a_message_that_cannot_travel_fail_with_their_cause() {
 }
 
 #[test]
+fn a_message_just_below_the_limit_travels() {
+    // The codec adds a tag and a length.
+    let config = format!("config.greeting_bytes = {}", FRAME_BYTES_MAX - 6);
+    command(&["run", &scenario("large", &config), "--engine", "turmoil"], 0);
+}
+
+#[test]
 fn what_turmoil_cannot_play_is_refused() {
     for (text, says) in [
         (

@@ -8,7 +8,6 @@ use super::results::markdown_cell;
 use super::terminal::style::{BAD, FAINT, GOOD, STRONG, paint};
 use super::terminal::wrap::{hanging, padded, width};
 use crate::analysis::campaign::{Counts, KeptDrill, Standing, Survival};
-use crate::model::scenario::stack::CHECK;
 use crate::model::text::say::{Fact, counted, general};
 use crate::running::fuzz::describe_situation;
 
@@ -67,6 +66,8 @@ struct FailingCell {
     headline: String,
     #[serde(skip)]
     identity: String,
+    #[serde(skip)]
+    is_of_check: bool,
     command: Option<String>,
     scenario: Option<String>,
 }
@@ -179,6 +180,7 @@ impl SurvivalTable {
                     seed: example.seed.to_string(),
                     headline: example.headline.clone(),
                     identity: example.identity.clone(),
+                    is_of_check: example.is_of_check,
                     command: command(example.kept.as_ref(), example.seed),
                     scenario: example.kept.as_ref().map(|kept| kept.scenario.clone()),
                 }));
@@ -232,8 +234,8 @@ impl SurvivalTable {
     fn failures_by_identity(&self) -> Vec<Vec<&FailingCell>> {
         // The identity of a check has only its name, and not what it has printed.
         let is_same = |one: &FailingCell, other: &FailingCell| {
-            let says_the_same = !one.identity.starts_with(CHECK.name)
-                || general(&one.headline, &[]) == general(&other.headline, &[]);
+            let says_the_same =
+                !one.is_of_check || general(&one.headline, &[]) == general(&other.headline, &[]);
             one.identity == other.identity && !one.identity.is_empty() && says_the_same
         };
 

@@ -71,7 +71,7 @@ fn the_correct_twins_pass_each_of_those_races() {
     assert_eq!(out.matches("interleavings").count(), steps.len(), "{out}");
     // The atomic increment reads its value again, and so may answer 2 twice.
     assert!(
-        out.split_whitespace().collect::<Vec<_>>().join(" ").contains("answers are those of neither"),
+        out.split_whitespace().collect::<Vec<_>>().join(" ").contains("one after the other, in either order"),
         "{out}"
     );
 }

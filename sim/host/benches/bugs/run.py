@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Fuzzes releases with public bugs, without telling the search where they are, and prints the table of docs/benchmark.md.
+"""Fuzzes releases with public bugs, without telling the search where they are, and prints a table of README.md.
 
 Each result is kept in the folder as soon as it is known, so the same command resumes after Ctrl-C. The exit code is 1 if
 a fixed release fails, or if aimed faults miss a bug that the command names. The finding for a bug of a library counts

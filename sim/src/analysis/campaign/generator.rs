@@ -418,9 +418,9 @@ fn with_needed_cell<D: Draws>(
         let fewer = draws.without(drill, faults);
         let again = fewer.and_then(|fewer| draws.test(tested.seed, &fewer, false, stop).ok());
         // A fault can make a service print an error, and still have no part in the failure.
-        let identity =
-            |tested: &Tested| crate::model::verdict::split_first_error(&tested.identity).0.to_owned();
-        again.is_some_and(|again| again.failure == tested.failure && identity(&again) == identity(&tested))
+        again.is_some_and(|again| {
+            again.failure == tested.failure && again.identity_without_error == tested.identity_without_error
+        })
     };
     let all = draws.open(drill.clone()).0.faults();
     let all_but_power_loss =

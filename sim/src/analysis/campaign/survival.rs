@@ -9,7 +9,9 @@ use super::tested::Tested;
 use super::unchecked::KeptDrill;
 use super::witness::ControlResult;
 use crate::model::ordering::OrderByKey;
+use crate::model::outcome::Failure;
 use crate::model::record::basis::FAULTS;
+use crate::model::scenario::stack::CHECK;
 use crate::model::scenario::{FuzzOptions, MEETS_WORK, MustJudge};
 use crate::model::text::say::counted;
 use crate::running::fuzz::{Age, CellPlan, Rota};
@@ -99,6 +101,9 @@ pub(crate) struct Example {
     /// Reports of 0.1.4 lack it.
     #[serde(default)]
     pub(crate) identity: String,
+    /// Whether a check has failed. Its identity has only its name, and not what it has printed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_of_check: bool,
     #[serde(skip)]
     pub(crate) invariant: String,
     #[serde(skip)]
@@ -115,6 +120,7 @@ impl Example {
             seed: failed.seed,
             headline: headline.unwrap_or_else(|| failed.identity.clone()),
             identity: failed.identity.clone(),
+            is_of_check: matches!(&failed.failure, Some(Failure::Invariant(rule)) if rule == CHECK.name),
             invariant: facts.map(|facts| facts.invariant.clone()).unwrap_or_default(),
             meets_work: facts.is_some_and(|facts| facts.meets_work),
             kept: None,

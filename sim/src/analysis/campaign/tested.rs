@@ -31,6 +31,8 @@ pub struct Tested {
     pub failure: Option<Failure>,
     /// The [identity](crate::model::record::identity) of that.
     pub identity: String,
+    /// The same without the error that a service has logged.
+    pub(crate) identity_without_error: String,
     /// Whether that is about liveness.
     pub liveness: bool,
     /// Why the run says nothing of the system, if it does not.
@@ -210,6 +212,10 @@ impl Tested {
         let unconditional = options.known.iter().filter(|known| known.needs.is_none());
         waivers.known = unconditional.map(|known| known.pattern.as_str()).collect();
         self.facts = self.failure.as_ref().and_then(|_| Found::facts(&record)).map(Box::new);
+        if self.failure.is_some() {
+            self.identity_without_error =
+                record.identify_without_first_error(&waivers.hosts).unwrap_or_default();
+        }
         self.culprit = record.culprit;
         self.cost = record.cost;
         self.liveness = record.decisive_violation().is_some_and(|broken| broken.liveness);

@@ -402,3 +402,15 @@ fn show_hung(generator: &dyn Generator, report: &Report, err: &mut dyn Write) ->
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_budget_includes_the_survey_and_the_final_checks_but_half_of_it_goes_to_drills() {
+        let for_drills =
+            |survey| time_for_drills(Duration::from_secs(90), Duration::from_secs(survey)).as_secs();
+        assert_eq!([0, 10, 60].map(for_drills), [90, 60, 45]);
+    }
+}

@@ -27,7 +27,7 @@ const QUIET_MIN: u64 = 30;
 /// Which seeds `fuzz` plays, on how many cores and machines, and where it keeps what it finds.
 #[derive(Debug, Clone, Args)]
 pub struct CampaignArgs {
-    /// Stop after this much real time, such as 5min; programs start before that, and shrinking can take as long again
+    /// Stop after this much real time, such as 5min; shrinking can take as long again
     #[arg(long, value_name = "TIME", value_parser = time)]
     pub budget: Option<Duration>,
     /// Start counting seeds from a number derived from the checked-out commit

@@ -13,8 +13,9 @@ use super::findings::{stages, usual_allowance};
 
 use super::seeds::single_run;
 use super::shell::quoted;
-use crate::analysis::backend::{Ended, Halt, Play, Shrink, Shrunk, Size};
+use crate::analysis::backend::{Halt, Play, Shrink, Shrunk, Size};
 use crate::analysis::campaign::measure;
+use crate::analysis::shrink::Ended;
 use crate::model::exit::Exit;
 use crate::model::scenario::with_backend;
 use crate::model::text::say::counted;

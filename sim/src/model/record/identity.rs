@@ -16,6 +16,18 @@ const WORDS_MAX: usize = 24;
 impl Record {
     /// The identity of its failure, or of its first missed check. `hosts` are the names of all hosts.
     pub fn identify(&self, hosts: &[&str]) -> Option<String> {
+        let identity = self.identify_without_first_error(hosts)?;
+
+        // A log line is reworded more often than a request changes, so it stands in only where no request has failed.
+        let without_request = self.named_rule().filter(|broken| broken.request().is_none());
+        Some(match without_request.and_then(|broken| broken.first_error.clone()) {
+            Some(error) => verdict::add_first_error(&identity, &error),
+            None => identity,
+        })
+    }
+
+    /// The same without the error that a service has logged.
+    pub(crate) fn identify_without_first_error(&self, hosts: &[&str]) -> Option<String> {
         let mut identity = rule(&self.reported_failure()?).to_owned();
         if !self.kind.is_empty() {
             identity = format!("{identity} on {}", self.kind);
@@ -33,12 +45,9 @@ impl Record {
             identity = format!("{identity}: {message}");
         }
 
-        // A log line is reworded more often than a request changes.
-        let Some(broken) = self.named_rule() else { return Some(identity) };
-        Some(match (broken.request(), &broken.first_error) {
-            (Some(request), _) => verdict::add_request(&identity, &request.label, &request.symptom),
-            (None, Some(error)) => verdict::add_first_error(&identity, error),
-            (None, None) => identity,
+        Some(match self.named_rule().as_ref().and_then(|broken| broken.request()) {
+            Some(request) => verdict::add_request(&identity, &request.label, &request.symptom),
+            None => identity,
         })
     }
 }

@@ -18,7 +18,7 @@ mod tests;
 pub use self::evidence::{Breach, Contact, Evidence, Process, Status, Strike, Termination};
 pub use self::judge::{GIVES_UP_WITHIN, Ruling, Verdict, Waivers, decide, judge};
 pub(crate) use self::pattern::{
-    WILDCARD, add_first_error, add_request, is_specific, narrowed, parts, site, split_first_error,
-    split_request, varies, with_first_error, words,
+    WILDCARD, add_first_error, add_request, is_specific, narrowed, parts, site, split_request, varies,
+    with_first_error, words,
 };
 pub use self::rules::{Cause, RULES, Rule};

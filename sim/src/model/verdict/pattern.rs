@@ -18,7 +18,7 @@ const REQUEST: &str = " [request: ";
 const DATES: &str = "Jan Feb Mar Apr May Jun Jul Aug Sep Oct Nov Dec Mon Tue Wed Thu Fri Sat Sun";
 
 /// A pattern without its first error, and that error.
-pub(crate) fn split_first_error(pattern: &str) -> (&str, Option<&str>) {
+pub(super) fn split_first_error(pattern: &str) -> (&str, Option<&str>) {
     let parts = pattern.strip_suffix(']').and_then(|pattern| pattern.rsplit_once(FIRST_ERROR));
     parts.map_or((pattern, None), |(rest, error)| (rest, Some(error)))
 }

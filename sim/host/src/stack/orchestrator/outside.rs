@@ -165,7 +165,7 @@ impl Orchestration {
         for (host, seen) in events {
             let Seen::Line(line) = seen else { continue };
 
-            // A cheap search for a part of "valid" rules out most lines before they are copied.
+            // A cheap search for a part of "valid" discards most lines before they are copied.
             if self.outside.has_blamed_date || !["alid", "ALID"].iter().any(|part| line.contains(part)) {
                 continue;
             }

@@ -20,11 +20,13 @@ struct Queue {
     wakes_with_next: bool,
     jobs: BTreeMap<u64, (u64, Instant)>,
     submitted_at: Vec<Instant>,
+    /// The requests for the count of one job.
+    questions: usize,
 }
 
 impl Queue {
     const fn new(fate: Fate) -> Self {
-        Self { fate, wakes_with_next: false, jobs: BTreeMap::new(), submitted_at: Vec::new() }
+        Self { fate, wakes_with_next: false, jobs: BTreeMap::new(), submitted_at: Vec::new(), questions: 0 }
     }
 }
 
@@ -39,6 +41,7 @@ impl Server for Queue {
             return Some(response(200, format!("{:?}", Vec::from_iter(done))));
         }
         if request.method == "GET" {
+            self.questions += 1;
             return Some(response(
                 200,
                 format!("{{\"times\": {}, \"id\": {id}}}", self.jobs.get(&id).map_or(0, times_done)),
@@ -142,4 +145,21 @@ fn a_count_that_reads_the_wrong_number_fails_the_set_up() {
         play(&with_value, &mut Queue::new(|second| (1 + u64::from(second < 10), 0))).failed(),
         [NoDuplicatedJob]
     );
+}
+
+#[test]
+fn a_long_wait_asks_only_for_the_oldest_job_and_still_names_all_that_are_missing() {
+    let by_id = section("at-least-once", "value = '\"times\": {value}'").replace("/done", "/jobs/{id}");
+
+    let mut stuck = Queue::new(|_| (0, 0));
+    assert_eq!(play(&by_id, &mut stuck).failed(), [NoStuckJob]);
+    assert!(stuck.questions < stuck.submitted_at.len() * 2, "{} requests", stuck.questions);
+
+    // Later jobs overtake the first ones.
+    let slow_at_first: Fate = |second| (1, if second < 3 { 100 } else { 0 });
+    assert_eq!(play(&by_id, &mut Queue::new(slow_at_first)).failed(), []);
+
+    let outcome = play(&format!("{by_id}\nwithin = '30s'"), &mut Queue::new(slow_at_first));
+    let late = outcome.failures[&NoSlowJob].split(" and ").nth(1).and_then(|rest| rest.split(' ').next());
+    assert!(late.is_some_and(|more| more.parse::<usize>().unwrap() < 20), "{outcome:?}");
 }

@@ -87,7 +87,7 @@ const SERVICE: &[Key] = &[
         "failover",
         Kind::BOOL,
         "Lets random drills move a dependency to a new address, and make it read-only for a while. Without this key, a \
-         ready-made service gets both faults, but their failures are only reported.",
+         dependency gets both faults, but their failures are only reported.",
     ),
     key(
         "may_lose",
