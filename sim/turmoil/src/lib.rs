@@ -277,6 +277,12 @@ impl Drill {
         self
     }
 
+    /// Has a campaign that fails print its whole table of situations, and not only their totals.
+    pub const fn verbose(mut self) -> Self {
+        self.test.is_verbose = true;
+        self
+    }
+
     /// With [`isolate!`]: the real time after which a task that has not yielded is killed. Time in which it waits for a CPU
     /// does not count. The default is 10 s.
     pub const fn hang_timeout(mut self, timeout: Duration) -> Self {

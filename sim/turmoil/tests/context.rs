@@ -42,7 +42,7 @@ fn a_campaign_has_to_reach_its_goals() {
     counter(|context, count| context.sometimes("99", move || count.get() == 99)).fuzz(0..3);
 
     let test = counter(|context, count| context.sometimes("overflows", move || count.get() == 100));
-    fails(&["unreached overflows"], || test.fuzz(0..3));
+    fails(&["never reached: overflows"], || test.fuzz(0..3));
 }
 
 #[test]

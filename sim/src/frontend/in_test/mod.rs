@@ -346,6 +346,12 @@ impl<D: Engine> Player<D> {
         {
             arguments.push(format!("--jobs={jobs}"));
         }
+        if self.driver.test.is_verbose
+            && arguments.first().is_some_and(|verb| verb == "fuzz")
+            && !arguments.iter().any(|word| word == "--verbose" || word == "-v")
+        {
+            arguments.push("--verbose".to_owned());
+        }
         if matches!(&arguments[..], [verb, _file] if verb == "keep") {
             arguments.push(self.place.kept().to_string_lossy().into_owned());
         }

@@ -24,6 +24,8 @@ pub struct Test {
     pub loses_power: bool,
     /// The threads of a campaign, if not one for each core.
     pub jobs: Option<u16>,
+    /// Whether a campaign that fails prints its whole table.
+    pub is_verbose: bool,
     /// The seed of the random values that the test has drawn before this drill, if it has drawn any.
     pub input_seed: Option<u64>,
     /// Its steps and expectations, in TOML.
@@ -42,6 +44,7 @@ impl Default for Test {
             aims: false,
             loses_power: true,
             jobs: None,
+            is_verbose: false,
             input_seed: None,
             scenario: String::new(),
         }

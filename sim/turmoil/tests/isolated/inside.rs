@@ -400,7 +400,9 @@ fn withdrawals(holds_lock: bool) -> Drill {
 #[tier::ci]
 #[test]
 fn a_campaign_delays_a_task_at_a_barrier_and_crashes_its_host_there() {
-    fails(&["overdrawn", "needs delay_task bank", "delayed task FAILED"], || withdrawals(false).fuzz(0..11));
+    fails(&["overdrawn", "needs delay_task bank", "delayed task FAILED"], || {
+        withdrawals(false).verbose().fuzz(0..11)
+    });
     withdrawals(true).fuzz(0..11);
 }
 
@@ -509,5 +511,5 @@ fn the_table_counts_points_and_says_what_would_enable_a_situation() {
         sim.client("timer", sleep(200));
         context.sometimes("never", || false);
     });
-    fails(&cells, || test.faults(&["kill", "disk", "short_reads"]).fuzz(0..23));
+    fails(&cells, || test.faults(&["kill", "disk", "short_reads"]).verbose().fuzz(0..23));
 }

@@ -206,5 +206,7 @@ fn a_crash_or_a_delay_that_outlasts_the_clients_is_not_judged() {
         "the clients ended before the host had restarted",
         "the clients ended while the task was still held",
     ];
-    fails(&expected, || test.barriers(barriers!(Checked)).faults(&["kill", "delay_task"]).fuzz(0..11));
+    fails(&expected, || {
+        test.barriers(barriers!(Checked)).faults(&["kill", "delay_task"]).verbose().fuzz(0..11)
+    });
 }

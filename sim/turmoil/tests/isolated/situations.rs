@@ -4,7 +4,7 @@ use firedrill_turmoil::{Drill, drill};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use turmoil::net::{TcpListener, TcpStream, UdpSocket};
 
-use crate::common::{fails, sleep};
+use crate::common::{fails, failure, sleep};
 
 const NET: &str = "net.latency = '2ms'";
 
@@ -41,14 +41,25 @@ fn one_round_reorders_messages_and_the_table_says_so() {
         "lost request survived 1",
         "long partition survived 1",
     ];
-    fails(&cells, || expects_order().scenario(NET).fuzz(4_711..4_734));
+    fails(&cells, || expects_order().scenario(NET).verbose().fuzz(4_711..4_734));
 }
 
 #[tier::ci]
 #[test]
 fn the_options_of_a_test_rule_situations_out() {
     let test = expects_order().scenario(NET).faults(&["kill", "link"]).without_power_loss();
-    fails(&["crash survived 1", "power loss not tried", "lost request not tried"], || test.fuzz(0..11));
+    fails(&["crash survived 1", "power loss not tried", "lost request not tried"], || {
+        test.verbose().fuzz(0..11)
+    });
+}
+
+#[test]
+fn a_campaign_that_fails_prints_only_the_totals_of_its_table() {
+    let message = failure(|| expects_order().scenario(NET).faults(&["link"]).fuzz(0..11));
+    assert!(
+        message.contains("situations server: ") && !message.contains("What the system survived"),
+        "{message}"
+    );
 }
 
 #[test]
