@@ -36,7 +36,7 @@ pub(super) fn cells_with_doubt(report: &Value, doubt: &str) -> Vec<String> {
     cells_where(report, |cell| cell["doubts"] == json!([doubt]))
 }
 
-fn cells_where(report: &Value, is_wanted: impl Fn(&Value) -> bool) -> Vec<String> {
+pub(super) fn cells_where(report: &Value, is_wanted: impl Fn(&Value) -> bool) -> Vec<String> {
     let all = report["survival"]["cells"].as_array().unwrap().iter();
     let name = |cell: &Value| ["service", "situation"].map(|key| cell[key].as_str().unwrap()).join(" ");
     all.filter(|cell| is_wanted(cell)).map(name).collect()

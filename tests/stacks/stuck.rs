@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use super::situations::cells;
+use super::situations::{cells, cells_where};
 use super::{IDLE, Stack, assert_has};
 
 /// An application whose start takes `$pause` seconds, which `delay` sets from the files of its earlier lives.
@@ -33,7 +33,7 @@ fn once_a_stuck_stack_is_familiar_later_drills_are_only_suspected_with_any_numbe
     let delay =
         "if rm stopped 2>/dev/null; then pause=900; elif test -s starts; then pause=99999; else pause=0; fi";
     let fuzz = |jobs: u32| {
-        let args = format!("fuzz stack.toml --faults kill,stop --seeds 0..20 --shrink-for 0s --jobs {jobs}");
+        let args = format!("fuzz stack.toml --faults kill,stop --seeds 0..24 --shrink-for 0s --jobs {jobs}");
         slow_starter(delay).json(&args, 3)
     };
 
@@ -44,8 +44,13 @@ fn once_a_stuck_stack_is_familiar_later_drills_are_only_suspected_with_any_numbe
     assert!(unconfirmed.iter().all(|seed| !seeds(&failed["seeds"]).contains(seed)), "{failed}");
 
     assert_eq!(cells(&report, "failed"), ["app power loss"]);
-    assert_has(&report["survival"]["cells"][0]["doubts"], "unconfirmed");
-    assert_eq!(report["survival"]["cells"][0]["situation"], "deploy");
+
+    // A situation that has never been stuck is waited for in full, since it may show another bug.
+    assert_eq!(
+        cells_where(&report, |cell| cell["doubts"].to_string().contains("unconfirmed")),
+        ["app power loss"]
+    );
+    assert_has(&report["basis"], "recovered only after up to 16 minutes");
 
     assert_eq!(fuzz(2), report);
 }

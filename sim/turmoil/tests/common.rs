@@ -5,7 +5,7 @@ use std::time::Duration;
 
 /// What a test that has to fail says, without its line breaks.
 #[track_caller]
-fn failure<T>(test: impl FnOnce() -> T) -> String {
+pub(crate) fn failure<T>(test: impl FnOnce() -> T) -> String {
     let panic = catch_unwind(AssertUnwindSafe(test)).err().expect("it fails");
     let text = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
     text.unwrap().split_whitespace().collect::<Vec<_>>().join(" ")

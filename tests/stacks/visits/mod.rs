@@ -104,7 +104,10 @@ fn a_first_start_is_interrupted_where_its_migrations_run() {
 
     let report = bakery("").json(campaign, 0);
     assert!(cells(&report, "survived").contains(&"web interrupted first start".to_owned()), "{report}");
-    assert_has(&report["basis"]["blind_spots"], "half done: request 2 (`POST /credits`)");
+    assert_has(
+        &report["basis"]["blind_spots"],
+        "half done, as no read would show that: request 2 (`POST /credits`)",
+    );
 }
 
 #[tier::ci]

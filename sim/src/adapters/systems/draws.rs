@@ -527,6 +527,11 @@ impl<S: Driver> Draws for RandomDrills<S> {
         Some(recovery(&self.pool.system, drill).complete(&fewer)).filter(|drill| self.can_be_a_file(drill))
     }
 
+    fn cell(&self, drill: &DrillSpec) -> Option<usize> {
+        let purpose = drill.purpose.as_ref()?;
+        self.survival.position(&purpose.service, &purpose.situation)
+    }
+
     fn hurried(&self, drill: &DrillSpec) -> Option<DrillSpec> {
         // The timeout of a periodic check depends on the wait, so each change of the wait would repeat the set-up.
         if drill.has_periodic_checks() { None } else { drill.hurried() }

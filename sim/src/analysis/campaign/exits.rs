@@ -41,7 +41,7 @@ pub(super) fn described<'a>(
         .map(|(exit, example)| (format!("{}: {exit}", example.describe("supervised exit")), example));
 
     let failures = failures.0.iter().map(|(failure, example)| {
-        let advice = "to fail on that, add `failover = true` to the service; `failover = false` leaves these drills out";
+        let advice = "this does not fail the campaign, as the file does not ask for that fault; if it should, add `failover = true` to the service; `failover = false` leaves these drills out";
         (format!("{}, {failure}; {advice}", example.describe("optional failure")), example)
     });
 

@@ -49,6 +49,11 @@ pub trait Draws: Drills + Send + Sync {
     /// A drill without these faults, which a correct system still passes. `None` if no file could say that.
     fn without(&self, drill: &Self::Drill, faults: &FaultSet) -> Option<Self::Drill>;
 
+    /// The position of the cell that a drill tries, in the table of situations.
+    fn cell(&self, _drill: &Self::Drill) -> Option<usize> {
+        None
+    }
+
     /// A drill that fails as soon as its system is suspected to be stuck. `None` if that would save no time.
     fn hurried(&self, _drill: &Self::Drill) -> Option<Self::Drill> {
         None
@@ -340,7 +345,8 @@ fn test_with_hindsight<D: Draws>(
     hindsight: &Hindsight,
     stop: &Stop,
 ) -> Result<Tested, Halt> {
-    if hindsight.expects_stuck_drills()
+    let cell = draws.cell(drill);
+    if hindsight.expects_stuck_drill(cell)
         && let Some(hurried) = draws.hurried(drill)
     {
         let tested = draws.test(seed, &hurried, for_corpus, stop)?;
@@ -349,7 +355,7 @@ fn test_with_hindsight<D: Draws>(
         if is_judged && tested.failure.is_none() {
             return Ok(tested);
         }
-        if is_judged && hindsight.is_stuck_as_before(&tested.identity) {
+        if is_judged && hindsight.is_stuck_as_before(cell, &tested.identity) {
             return Ok(tested.unconfirmed());
         }
     }

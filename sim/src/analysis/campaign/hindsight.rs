@@ -1,36 +1,48 @@
 //! What a campaign with expensive drills has learned about its failures, so that it does not establish the same facts in every drill.
 //!
 //! A failing drill is played again without its faults, and a stuck system is watched for up to 40 minutes. One bug often fails most drills,
-//! and those costs then multiply the time of a campaign. So once a failure is *familiar*, later drills skip both.
+//! and those costs then multiply the time of a campaign. So once a failure is *familiar*, later drills skip the first, and most skip the second.
 //!
 //! Invariants:
 //! - Nothing changes before a drill has failed, so a campaign that passes has waited in full in every drill.
-//! - A drill that was not waited for in full is only *suspected*. It is no failure, and its situation is not judged.
+//! - Each cell waits in full until it has been stuck itself. Several bugs often fail the same check, and only their cells tell them apart.
+//! - A drill that was not waited for in full is *unconfirmed*, and counts as no failure.
 //! - The result of a drill depends only on the drills before it in the campaign's order, and not on the number of threads.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::tested::Tested;
 
-/// The drills that make a failure familiar. Each may have another cause, and then becomes a finding of its own.
+/// The drills that make a failure familiar.
 const CONFIRMATIONS: u32 = 3;
 
-/// The failures of the drills so far, by their identities.
+/// The failures of the drills so far.
 #[derive(Debug, Clone, Default)]
-pub struct Hindsight(BTreeMap<String, Seen>);
+pub struct Hindsight {
+    by_identity: BTreeMap<String, Seen>,
+    version: usize,
+}
 
-#[derive(Debug, Clone, Copy, Default)]
+#[derive(Debug, Clone, Default)]
 struct Seen {
     /// The drills that have failed in this way, and passed without their faults.
     confirmations: u32,
     /// Whether a drill has failed in this way without any fault.
     needs_no_fault: bool,
-    is_stuck: bool,
+    /// The positions of the cells whose drills have been stuck in this way.
+    stuck_cells: BTreeSet<usize>,
 }
 
 impl Seen {
-    const fn is_familiar(self) -> bool {
+    const fn is_familiar(&self) -> bool {
         self.confirmations >= CONFIRMATIONS && !self.needs_no_fault
+    }
+
+    /// A drill that mixes faults has no cell.
+    fn is_expected_in(&self, cell: Option<usize>) -> bool {
+        let has_been_stuck =
+            cell.map_or(!self.stuck_cells.is_empty(), |cell| self.stuck_cells.contains(&cell));
+        self.is_familiar() && has_been_stuck
     }
 }
 
@@ -39,32 +51,39 @@ impl Hindsight {
     pub(super) fn learn(&mut self, tested: &Tested) {
         // Only the drill of a situation is played again without its faults.
         let Some(attempt) = &tested.attempt else { return };
-        if tested.failure.is_none() || tested.void.is_some() || self.is_familiar(&tested.identity) {
+        if tested.failure.is_none() || tested.void.is_some() {
             return;
         }
 
-        let seen = self.0.entry(tested.identity.clone()).or_default();
-        seen.confirmations += u32::from(attempt.needed_cell.is_some());
-        seen.needs_no_fault |= attempt.needed_cell.is_none();
-        seen.is_stuck |= tested.is_stuck;
+        let seen = self.by_identity.entry(tested.identity.clone()).or_default();
+        let was_familiar = seen.is_familiar();
+        if !was_familiar {
+            seen.confirmations += u32::from(attempt.needed_cell.is_some());
+            seen.needs_no_fault |= attempt.needed_cell.is_none();
+        }
+        let is_new_cell = tested.is_stuck && seen.stuck_cells.insert(attempt.cell);
+
+        if seen.is_familiar() && (!was_familiar || is_new_cell) {
+            self.version += 1;
+        }
     }
 
-    /// Changes whenever this would give a drill another result. A failure that is familiar stays so.
-    pub(super) fn version(&self) -> usize {
-        self.0.values().filter(|seen| seen.is_familiar()).count()
+    /// Changes whenever this may give a drill another result.
+    pub(super) const fn version(&self) -> usize {
+        self.version
     }
 
     pub(super) fn is_familiar(&self, identity: &str) -> bool {
-        self.0.get(identity).is_some_and(|seen| seen.is_familiar())
+        self.by_identity.get(identity).is_some_and(Seen::is_familiar)
     }
 
-    /// Whether a drill should first be played with a short wait for its recovery.
-    pub(super) fn expects_stuck_drills(&self) -> bool {
-        self.0.values().any(|seen| seen.is_familiar() && seen.is_stuck)
+    /// Whether a drill of this cell should first be played with a short wait for its recovery.
+    pub(super) fn expects_stuck_drill(&self, cell: Option<usize>) -> bool {
+        self.by_identity.values().any(|seen| seen.is_expected_in(cell))
     }
 
-    /// Whether a drill that fails in this way after a short wait has probably met a bug that is already reported.
-    pub(super) fn is_stuck_as_before(&self, identity: &str) -> bool {
-        self.0.get(identity).is_some_and(|seen| seen.is_familiar() && seen.is_stuck)
+    /// Whether such a drill, which fails in this way after the short wait, has probably met a bug that is already reported.
+    pub(super) fn is_stuck_as_before(&self, cell: Option<usize>, identity: &str) -> bool {
+        self.by_identity.get(identity).is_some_and(|seen| seen.is_expected_in(cell))
     }
 }

@@ -318,7 +318,7 @@ impl Crew<'_> {
         Ok(played)
     }
 
-    /// Plays a drill again if a failure became familiar while it was under way, so that the report does not depend on the threads.
+    /// Plays a drill again if the hindsight has changed while it was under way, so that the report does not depend on the threads.
     fn with_current_hindsight(&self, place: u64, tested: Tested) -> Result<Tested, Halt> {
         if tested.hindsight == self.hindsight().version() || self.skips(place, tested.seed) {
             return Ok(tested);

@@ -574,9 +574,10 @@ impl Survival {
                 let doubts: Vec<_> = cell.doubts.iter().map(|doubt| doubt.describe(cell)).collect();
                 Some(doubts.join(", or "))
             }
-            None => {
-                Some(format!("no such drill was played; any {} consecutive seeds include one", self.round))
-            }
+            None => Some(format!(
+                "no such drill was played; it takes {} seeds to try every situation",
+                self.round
+            )),
         }
     }
 }

@@ -345,6 +345,12 @@ impl<'a> CampaignResult<'a> {
             };
         };
         let file = self.path(found, "toml").map(|file| from_root(&file));
+
+        let mut shrunk = format!("{} to {}", plural(found.steps.0, "step"), found.steps.1);
+        if !self.is_foreign || found.hosts.1 < found.hosts.0 {
+            shrunk += &format!(", {} to {}", plural(found.hosts.0, "host"), found.hosts.1);
+        }
+
         details.extend([
             ("invariant", found.invariant.clone()),
             ("source", found.source.clone()),
@@ -352,17 +358,8 @@ impl<'a> CampaignResult<'a> {
             ("fact", found.fact.clone()),
             ("but", found.contradiction.clone()),
             ("needs", found.needs.as_ref().map(ToString::to_string).unwrap_or_default()),
-            ("ran on", self.venue(&found.venue).0.to_owned()),
-            (
-                "shrunk",
-                format!(
-                    "{} to {}, {} to {}",
-                    plural(found.steps.0, "step"),
-                    found.steps.1,
-                    plural(found.hosts.0, "host"),
-                    found.hosts.1
-                ),
-            ),
+            ("ran on", if self.has_venues() { self.venue(&found.venue).0.to_owned() } else { String::new() }),
+            ("shrunk", shrunk),
         ]);
         details.splice(..0, ShownExchange::facts(&found.exchanges));
         details.splice(..0, found.race.iter().flat_map(ShownRace::facts));

@@ -185,6 +185,7 @@ impl Learned {
     pub(crate) fn blind_spots(&self) -> Vec<String> {
         let mut writes: BTreeMap<Vec<WriteFault>, Vec<String>> = BTreeMap::new();
         let mut fields = BTreeSet::new();
+        let mut without_name = None;
 
         for (request, number) in self.requests.iter().zip(1..) {
             fields.extend(request.varying.iter().cloned());
@@ -196,7 +197,14 @@ impl Learned {
             unnoticed.retain(|fault| *fault != WriteFault::DoneTwice || !is_idempotent);
 
             if request.is_write && !unnoticed.is_empty() {
-                writes.entry(unnoticed).or_default().push(format!("request {number} (`{}`)", request.name()));
+                let name = format!("request {number} (`{}`)", request.name());
+
+                // Later writes often find their object by an id, so only a visit that has no name yet needs one.
+                let has_name = self.requests[..number].iter().any(|earlier| !earlier.fresh.is_empty());
+                if !has_name {
+                    without_name.get_or_insert_with(|| name.clone());
+                }
+                writes.entry(unnoticed).or_default().push(name);
             }
         }
 
@@ -204,13 +212,20 @@ impl Learned {
         for (faults, requests) in writes {
             let faults: Vec<String> = faults.iter().map(WriteFault::name).collect();
             lines.push(format!(
-                "no read would show it if a write is {}: {}",
+                "whether these writes are {}, as no read would show that: {}",
                 faults.join(" or "),
                 requests.join(", ")
             ));
         }
+        if let Some(request) = without_name {
+            lines.push(format!(
+                "which data {request} has written, as no value of it differs between visits; if it sends a text that may get a \
+                 suffix, name that in [visit], as in `fresh = [\"Acme Ltd\"]`"
+            ));
+        }
         if !fields.is_empty() {
-            lines.push(format!("these fields vary without faults: {}", Vec::from_iter(fields).join(", ")));
+            let fields = Vec::from_iter(fields).join(", ");
+            lines.push(format!("the values of these fields, which vary even without faults: {fields}"));
         }
         if self.requests.iter().any(|request| request.is_page) {
             lines.push(
@@ -244,5 +259,29 @@ impl Learned {
             secrets.mask_all(operation);
             secrets.mask_all(taken.iter_mut().flat_map(|TakenId { field, source, .. }| [field, source]));
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_write_that_no_value_tells_from_other_visits_gets_the_advice_to_name_one() {
+        let advises = |fresh: &[&str]| {
+            let fresh = fresh.iter().map(|value| (*value).to_owned()).collect();
+            let write = LearnedRequest {
+                request: "POST /invoices".to_owned(),
+                is_write: true,
+                fresh,
+                ..Default::default()
+            };
+
+            let learned = Learned { requests: vec![write], ..Learned::default() };
+            learned.blind_spots().iter().any(|line| line.contains("`fresh = ["))
+        };
+
+        assert!(advises(&[]));
+        assert!(!advises(&["Acme Ltd"]));
     }
 }

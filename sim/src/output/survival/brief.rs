@@ -12,7 +12,7 @@ const STANDINGS: [(Standing, &str); 7] = [
     (Standing::Known, "with a known failure"),
     (Standing::Reported, "with a warning"),
     (Standing::Survived, "survived"),
-    (Standing::PartlyTried, "survived at the moments tried so far"),
+    (Standing::PartlyTried, "survived so far (more seeds try other timings)"),
     (Standing::NotJudged, "not judged"),
     (Standing::NotTried, "not tried"),
 ];

@@ -41,7 +41,9 @@ impl Scripts {
   --keep findings --report findings/campaign.html --format github"#
         );
         let pages = format!(
-            r#"for finding in findings/*.toml; do
+            r#"# A page of programs takes several runs, so it is written only for the findings, which have an artifact.
+for artifact in findings/*.json; do
+  finding=${{artifact%.json}}.toml
   page=${{finding%.toml}}.html
   {command} report "$finding" --out "$page" || test -s "$page"
 done"#

@@ -166,7 +166,9 @@ impl<S: System> Simulated<'_, S> {
         }
         self.events.expectations = Expectations::new(&self.scenario.expects);
         let took = time(self.origin.since(Instant::ZERO));
-        self.tell(None, EventKind::Phase, || format!("the set-up took {took}; the drill begins"));
+        self.tell(None, EventKind::Phase, || {
+            format!("the set-up took {took} of simulated time; the drill begins")
+        });
         self.enter(Phase::Drill);
         Run::Continue(())
     }
