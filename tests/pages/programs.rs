@@ -150,8 +150,13 @@ fn the_reference_of_programs_is_the_one_the_code_makes() {
         ("Events and facts", events(&words)),
     ]);
 
-    assert_valid("programs", EXAMPLE);
     compare(PAGE, &page(HEAD, EXAMPLE, &sections));
+}
+
+#[tier::needs(postgres)]
+#[test]
+fn the_example_of_the_reference_of_programs_is_valid() {
+    assert_valid("programs", EXAMPLE);
 }
 
 #[test]
