@@ -70,6 +70,20 @@ fn a_lost_reply_is_tried_in_each_write_and_its_finding_outlasts_an_edit_of_the_v
 
 #[tier::ci]
 #[test]
+fn a_crash_is_survived_only_after_it_was_tried_at_each_step_of_each_write() {
+    // Every write of the bakery consists of requests of one kind, and an order is half done only after its second one.
+    let fuzz = "fuzz stack.toml --faults crash --seeds 0..5 --shrink-for 0s";
+    let report = bakery("").json(fuzz, 0);
+
+    let is_crash = |cell: &&Value| cell["service"] == "web" && cell["situation"] == "crash";
+    let cell = report["survival"]["cells"].as_array().unwrap().iter().find(is_crash).unwrap();
+    let points = cell["point_names"].as_array().unwrap();
+    let of_order = points.iter().filter(|name| name.as_str().unwrap().contains("during `POST /orders`"));
+    assert_eq!(of_order.count(), 3, "{cell}");
+}
+
+#[tier::ci]
+#[test]
 fn a_broad_known_failure_still_matches_and_accept_narrows_it() {
     let campaign = "fuzz stack.toml --faults reset --seeds 0..7 --shrink-for 0s";
     let stack =

@@ -79,7 +79,8 @@ pub(super) struct Activity {
     pub(super) routines: Vec<Routine>,
     /// Those of requests and replies, once for each kind and once for all kinds together.
     pub(super) exchanges: Vec<Routine>,
-    /// See [`replies_in_writes`].
+    /// See [`exchanges_in_writes`].
+    pub(super) requests_in_writes: Vec<Routine>,
     pub(super) replies_in_writes: Vec<Routine>,
     /// See [`replies_in_context`].
     pub(super) replies_in_context: Vec<Routine>,
@@ -168,9 +169,16 @@ impl Activity {
     }
 
     pub(super) fn all(&self) -> impl Iterator<Item = &Routine> {
-        [&self.routines, &self.exchanges, &self.replies_in_writes, &self.replies_in_context, &self.readings]
-            .into_iter()
-            .flatten()
+        [
+            &self.routines,
+            &self.exchanges,
+            &self.requests_in_writes,
+            &self.replies_in_writes,
+            &self.replies_in_context,
+            &self.readings,
+        ]
+        .into_iter()
+        .flatten()
     }
 
     pub(super) fn of_hosts(&self, hosts: &[HostIx]) -> Vec<&Routine> {
@@ -178,7 +186,7 @@ impl Activity {
     }
 }
 
-fn likeness_of_reply<'a>(call: &'a Call, peer: usize, kind: &'a RequestKind) -> Likeness<'a> {
+fn likeness_of_exchange<'a>(call: &'a Call, peer: usize, kind: &'a RequestKind) -> Likeness<'a> {
     Likeness {
         host: call.host,
         operation: call.operation,
@@ -189,32 +197,39 @@ fn likeness_of_reply<'a>(call: &'a Call, peer: usize, kind: &'a RequestKind) -> 
     }
 }
 
-/// The kinds of reply that a visit gets in several places, such as that to `COMMIT`, once for each such place in a write.
+/// The kinds of request or of reply that a visit causes in several places, such as `COMMIT`, once for each such place in a write.
 ///
 /// A kind that reads get too changes nothing, unless it ends the work of the write.
-pub(super) fn replies_in_writes(calls: &[Call], learned: Option<&Learned>) -> Vec<Routine> {
+pub(super) fn exchanges_in_writes(
+    operation: Operation,
+    calls: &[Call],
+    learned: Option<&Learned>,
+) -> Vec<Routine> {
+    assert!(operation.is_of_exchange());
     let Some(learned) = learned else { return Vec::new() };
     let is_write =
         |label: &str| learned.requests.iter().any(|request| request.is_write && request.label == label);
 
     let mut moments: BTreeMap<Likeness<'_>, BTreeMap<WriteStep, Vec<u64>>> = BTreeMap::new();
     let mut counts = BTreeMap::new();
-    let mut last_of_host = BTreeMap::new();
-    for call in calls.iter().filter(|call| call.operation == Operation::Reply) {
+    let mut last_of_server = BTreeMap::new();
+    for call in calls.iter().filter(|call| call.operation == operation) {
         let (Some(request), Some((peer, kind @ RequestKind::Decoded(_)))) = (&call.during, &call.exchange)
         else {
             continue;
         };
-        let likeness = likeness_of_reply(call, *peer, kind);
+        let likeness = likeness_of_exchange(call, *peer, kind);
 
         let count = counts.entry((request.number, likeness)).or_insert(0);
         *count += 1;
 
         let step = WriteStep { request: request.label.clone(), nth: *count };
         moments.entry(likeness).or_default().entry(step).or_default().push(call.at_us);
-        last_of_host.insert((request.number, call.host), (request.label.as_str(), likeness));
+
+        let server = if operation == Operation::Reply { call.host } else { *peer };
+        last_of_server.insert((request.number, server), (request.label.as_str(), likeness));
     }
-    let endings: BTreeSet<_> = last_of_host.into_values().collect();
+    let endings: BTreeSet<_> = last_of_server.into_values().collect();
 
     let mut routines = Vec::new();
     for (likeness, by_step) in moments.iter().filter(|(_, by_step)| by_step.len() > 1) {
@@ -245,7 +260,7 @@ pub(super) fn replies_in_context(calls: &[Call], in_service_us: &RangeInclusive<
             continue;
         }
 
-        let likeness = likeness_of_reply(call, *peer, kind);
+        let likeness = likeness_of_exchange(call, *peer, kind);
         moments.entry(likeness).or_default().entry(follows).or_default().push(call.at_us);
     }
 

@@ -17,7 +17,7 @@ use crate::model::scenario::{Breakpoint, CallFilter, DrillSpec, Operation};
 /// How long the system runs at first. While new points still appear in the last third of its run, it goes on for three times as long.
 const FIRST_AGE: Duration = Duration::from_secs(5 * 60);
 const AGE_MAX: Duration = Duration::from_secs(45 * 60);
-/// The nominal cost that the whole run may have, unless the file sets `age`.
+/// The nominal cost of ageing, with every try that starts again from the set-up. It does not apply if the file sets `age`.
 const BUDGET: Duration = Duration::from_secs(12);
 /// How many of a point's moments are kept. Later rounds take them in turn.
 const MOMENTS_MAX: usize = 3;

@@ -283,8 +283,13 @@ impl<'a> Work<'a, '_> {
         let mut calls = self.calls(Operation::is_step);
         calls.retain(|call| !is_in_exchange(call));
 
+        // A write is left half done by a fault between two of its own requests, so one `COMMIT` does not stand for the others.
+        let in_writes = self.own(&self.activity().requests_in_writes);
+        let in_writes = self.distinct(in_writes.filter(|routine| !self.is_among_replicas(routine)));
+
         let mut spread = Vec::new();
-        for sort in [self.gaps(), sent, calls, replies] {
+        for sort in [self.gaps(), sent, in_writes, calls, replies] {
+            // The position in its own list, as a fraction: sorting by it interleaves the lists.
             let length = sort.len();
             spread.extend(sort.into_iter().enumerate().map(|(index, point)| ((index << 20) / length, point)));
         }

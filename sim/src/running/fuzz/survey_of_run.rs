@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use firedrill_world::{HostIx, micros};
 
-use super::activity::{Activity, replies_in_context, replies_in_writes};
+use super::activity::{Activity, exchanges_in_writes, replies_in_context};
 use super::draw::calm_ms;
 use super::rota::Rota;
 use super::settings::clients;
@@ -23,7 +23,9 @@ impl Survey {
         let calls = reduced(rota, &record.calls);
         let in_service_us = booted_us..=limit_us.saturating_sub(1);
         let mut activity = Activity::of(&calls, &clients(like), in_service_us.clone());
-        activity.replies_in_writes = replies_in_writes(&calls, record.basis.learned.as_deref());
+        let learned = record.basis.learned.as_deref();
+        activity.requests_in_writes = exchanges_in_writes(Operation::Request, &calls, learned);
+        activity.replies_in_writes = exchanges_in_writes(Operation::Reply, &calls, learned);
         activity.replies_in_context = replies_in_context(&calls, &in_service_us);
         if rota.backend().merges_replicas() {
             activity.routines.iter_mut().for_each(|routine| routine.gaps.clear());
