@@ -76,7 +76,9 @@ impl Repository {
     fn job(&self, event: &str, failing: &[&str]) -> Vec<String> {
         // The other budget is not set, so a step that took it would fail.
         let budget = if event == "schedule" { "NIGHTLY_BUDGET" } else { "BUDGET" };
-        let variables = [("GITHUB_EVENT_NAME", event), ("GITHUB_RUN_NUMBER", "7"), (budget, "6s")];
+        let shrink_for = if event == "schedule" { "NIGHTLY_SHRINK_FOR" } else { "SHRINK_FOR" };
+        let variables =
+            [("GITHUB_EVENT_NAME", event), ("GITHUB_RUN_NUMBER", "7"), (budget, "6s"), (shrink_for, "6s")];
         let mut failed = Vec::new();
         let mut log = String::new();
         let mut uploaded = String::new();

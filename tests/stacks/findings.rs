@@ -43,7 +43,8 @@ fn the_printed_commands_lead_from_a_campaign_to_a_green_regression() {
     let stack = locking("faults = ['power', 'pause']");
     let campaign = call(&stack, "fuzz stack.toml --fail-fast", 1);
     assert!(
-        campaign.contains("✗ db exits with code 1") && campaign.contains("needs     kill db\n"),
+        campaign.contains("✗ db exits with code 1")
+            && campaign.contains("needs     kill db (a power loss)\n"),
         "{campaign}"
     );
 
@@ -203,7 +204,7 @@ fn the_faults_of_an_unshrunk_finding_are_not_presented_as_minimal() {
     let cut_short = report.replace(r#""cut_short":false"#, r#""cut_short":true"#);
     let stack = stack.with("whole.json", &report).with("cut.json", &cut_short);
 
-    assert!(call(&stack, "merge cut.json", 1).contains("kill db (or fewer faults"));
+    assert!(call(&stack, "merge cut.json", 1).contains("kill db (a power loss), or fewer faults"));
     assert!(!call(&stack, "merge whole.json", 1).contains("or fewer faults"));
 }
 

@@ -1,8 +1,9 @@
 //! A campaign begins with its drills, and still passes only after its controls and its determinism check. Its output fits one screen.
 
 use super::built_in::notes;
-use super::situations::cells;
-use super::{Stack, assert_has};
+use super::causes::{assert_in_order, said};
+use super::situations::{cells, fears_two_faults};
+use super::{Stack, answers_before_it_syncs, assert_has};
 
 const CONTROLS: &str = "testing whether the checks notice";
 const DETERMINISM: &str = "testing whether a run repeats";
@@ -82,4 +83,50 @@ fn no_situation_counts_as_survived_without_its_control() {
     for standing in ["survived", "partly_tried"] {
         assert!(!cells(&report, standing).iter().any(|cell| cell.ends_with("deploy")), "{report}");
     }
+}
+
+#[tier::ci]
+#[test]
+fn a_failing_run_begins_with_its_failure_and_leaves_the_events_to_verbose() {
+    let stack = answers_before_it_syncs();
+
+    let (code, out, _) = stack.call("run stack.toml");
+    assert!(code == 1 && out.lines().count() <= 20, "{out}");
+    assert!(out.lines().nth(2).unwrap().starts_with("  FAIL: Lost"), "{out}");
+    assert_in_order(&out, &["kill kv", "identity", "--verbose", "firedrill explain stack.toml"]);
+
+    let verbose = said(&stack, "run stack.toml --verbose", 1);
+    for detail in ["boots", "digest", "no_panic"] {
+        assert!(!out.contains(detail) && verbose.contains(detail), "{detail}:\n{out}\n{verbose}");
+    }
+}
+
+#[tier::ci]
+#[test]
+fn a_failure_with_two_causes_is_told_once_with_the_meaning_of_its_faults() {
+    let stack = fears_two_faults();
+
+    let out = said(&stack, "fuzz stack.toml --seeds 0..11", 1);
+    assert_eq!(out.matches("✗ Check \"sound\" failed").count(), 1, "{out}");
+    assert_in_order(
+        &out,
+        &[
+            "needs stop app (a graceful shutdown)",
+            "✗ The same failure after clock_step app (a jump of the clock), in seed",
+            "identity check on app after clock_step app: sound",
+            "firedrill explain findings/",
+            "`needs` lists the faults without which the drill passes",
+            "2 findings",
+        ],
+    );
+
+    let verbose = said(&stack, "fuzz stack.toml --seeds 0..11 --verbose", 1);
+    assert_eq!(verbose.matches("✗ Check \"sound\" failed").count(), 2, "{verbose}");
+}
+
+#[test]
+fn a_single_small_seed_is_not_taken_for_a_count() {
+    let stack = Stack::new("");
+    assert!(said(&stack, "fuzz --seeds 20", 0).contains("(one seed; --seeds 0..20 plays 20 seeds)"));
+    assert!(!said(&stack, "fuzz --seeds 20..22", 0).contains("one seed"));
 }

@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use super::causes::{assert_in_order, said};
 use super::situations::{cells, cells_where};
 use super::{IDLE, Stack, assert_has};
 
@@ -53,6 +54,14 @@ fn once_a_stuck_stack_is_familiar_later_drills_are_only_suspected_with_any_numbe
     assert_has(&report["basis"], "recovered only after up to 16 minutes");
 
     assert_eq!(fuzz(2), report);
+
+    // Such seeds are no failures, so each format has to say how to check them.
+    let stack = slow_starter(delay).with("report.json", &report.to_string());
+    let command = format!("firedrill fuzz stack.toml --faults='kill,stop' --seeds {}", unconfirmed[0]);
+    for format in ["text", "github"] {
+        let out = said(&stack, &format!("merge report.json --format {format}"), 3);
+        assert_in_order(&out, &["seemed stuck", &command]);
+    }
 }
 
 #[tier::ci]

@@ -1,6 +1,7 @@
 """A pin board that keeps its data in memory, and has too few locks. Each change first writes a line to a file."""
 
 import json
+import os
 import secrets
 import sys
 import threading
@@ -65,6 +66,9 @@ def use_wallet(path):
 
 
 def add_to_balance(wallet, amount):
+    if "only-newest" in OPTIONS and wallet is not wallets[-1]:
+        os._exit(1)
+
     before = wallet["balance"]
     note(amount)
     wallet["balance"] = before + amount

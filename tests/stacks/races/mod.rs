@@ -205,6 +205,17 @@ fn a_write_that_needs_another_meets_its_repetition() {
 
 #[tier::ci]
 #[test]
+fn a_race_whose_comparison_ends_the_run_is_no_pass() {
+    let race = "race = { first = 'POST /wallets/*/payments', second = 'POST /wallets/*/payments/*/refund' }";
+    board("", WALLET, &[race]).run(1);
+
+    // Only the comparison lets another visit create a wallet between the requests of the first.
+    let run = board("only-newest", WALLET, &[race]).run(4);
+    assert!(warnings(&run).contains("could not be compared with it"), "{}", warnings(&run));
+}
+
+#[tier::ci]
+#[test]
 fn a_link_that_signs_in_is_a_write() {
     let visit = r#"
         token=$(curl -sf -X POST web:8000/links | cut -d '"' -f 4)

@@ -15,7 +15,9 @@ pub fn promises_page() -> String {
         page.push_str(&format!("\n## {heading}\n\n| promise | what a caller gets | deadline | fewest nodes |\n|---|---|---|--:|\n"));
         for promise in timed {
             let fewest_nodes = promise.needs.nodes.start();
-            let (name, claim, deadline) = (linked(promise), promise.claim, promise.deadline());
+            let name = linked(promise);
+            let claim = promise.claim;
+            let deadline = promise.deadline();
             page.push_str(&format!("| {name} | {claim} | {deadline} | {fewest_nodes} |\n"));
         }
 

@@ -94,10 +94,6 @@ impl<S: Driver> Drill for Loaded<S> {
         Some(Arc::new(Self::new(self.pool.clone(), fewer)))
     }
 
-    fn hurried(&self) -> Option<Arc<dyn Drill>> {
-        Some(Arc::new(Self::new(self.pool.clone(), self.scenario.hurried()?)))
-    }
-
     fn finding(&self) -> String {
         self.scenario.to_finding("")
     }

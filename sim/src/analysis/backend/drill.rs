@@ -54,11 +54,6 @@ pub trait Drill: Send + Sync {
         None
     }
 
-    /// The same drill, which fails as soon as its system is suspected to be stuck. `None` if it has no long wait.
-    fn hurried(&self) -> Option<Arc<dyn Drill>> {
-        None
-    }
-
     /// The text of a random drill that is kept. It may refer to the file that it was drawn from.
     fn finding(&self) -> String {
         self.text()

@@ -36,14 +36,14 @@ pub struct Failed {
     /// Further seeds whose stacks seemed to be stuck in this way, and were not waited for. They do not count as failures.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) unconfirmed: Vec<u64>,
-    /// Whether a drill has waited for a recovery in vain.
-    #[serde(skip)]
-    pub(crate) is_stuck: bool,
     /// The first of the seeds, looked at closely.
     pub found: Option<Found>,
     /// The seeds by the faults that they need. Empty if none was shrunk.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub(crate) causes: Vec<CauseGroup>,
+    /// For one cause of a failure: the identity that all its causes share, which names no faults.
+    #[serde(skip)]
+    symptom: Option<String>,
     /// Further causes that were left unshrunk, each with its seeds.
     #[serde(skip)]
     pub(crate) unshrunk: Vec<(FaultSet, Vec<u64>)>,
@@ -201,9 +201,9 @@ impl Failed {
             too_busy: Vec::new(),
             files: BTreeMap::new(),
             unconfirmed: Vec::new(),
-            is_stuck: false,
             found: None,
             causes: Vec::new(),
+            symptom: None,
             unshrunk: Vec::new(),
             absorbed: BTreeSet::new(),
             first_facts: None,
@@ -218,6 +218,11 @@ impl Failed {
             place.unwrap_or_else(|| identity::parts(&failed.identity).2.to_owned())
         };
         self.failure == other.failure && assertion(self) == assertion(other)
+    }
+
+    /// Whether both are [causes](Self::by_cause) of one failure, and so differ only in the faults that they need.
+    pub(crate) fn has_symptom_of(&self, other: &Self) -> bool {
+        self.symptom.is_some() && self.symptom == other.symptom && self.failure == other.failure
     }
 
     /// Takes over the seeds of another failure of its assertion.
@@ -259,6 +264,8 @@ impl Failed {
             part.found = Some(group.found.clone());
 
             if let Some(needs) = &group.found.needs {
+                part.symptom = Some(self.identity.clone());
+
                 let without_message =
                     identity::is_of_history(&self.failure).then(|| identity::without_message(&self.identity));
                 part.identity =

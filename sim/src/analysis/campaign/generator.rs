@@ -257,7 +257,7 @@ where
 
             let stop = if is_file { &stops.all } else { &stops.finish };
             let result = test_with_hindsight(draws, seed, drill, corpus.is_on(), hindsight, stop);
-            played.push(match result.map(|tested| with_needed_cell(draws, drill, tested, hindsight, stop)) {
+            played.push(match result.map(|tested| with_needed_cell(draws, drill, tested, stop)) {
                 Ok(tested) if fail_fast => tested,
                 Ok(tested) => Tested { storage: storage_cause(draws, drill, &tested, stop), ..tested },
                 Err(Halt::Stopped(_)) => Tested::unjudged(seed, Fate::CutOff),
@@ -410,13 +410,7 @@ fn test<D: Draws>(
 }
 
 /// Plays a failed drill of a situation again with fewer faults, to find the cell that its failure belongs to.
-fn with_needed_cell<D: Draws>(
-    draws: &D,
-    drill: &D::Drill,
-    mut tested: Tested,
-    hindsight: &Hindsight,
-    stop: &Stop,
-) -> Tested {
+fn with_needed_cell<D: Draws>(draws: &D, drill: &D::Drill, mut tested: Tested, stop: &Stop) -> Tested {
     let has_failed = tested.failure.is_some() && tested.void.is_none();
     let Some(mut attempt) = tested.attempt.clone().filter(|_| has_failed) else { return tested };
 
@@ -433,7 +427,7 @@ fn with_needed_cell<D: Draws>(
         FaultSet(all.0.iter().filter(|class| class.verb != VerbId::Kill.name()).cloned().collect());
     let own = if attempt.is_procedure { all.procedures() } else { all.clone() };
 
-    if !hindsight.is_familiar(&tested.identity) && fails_without(&own) {
+    if fails_without(&own) {
         attempt.needed_cell = None;
     } else if attempt.power_loss_cell.is_some()
         && all != all_but_power_loss

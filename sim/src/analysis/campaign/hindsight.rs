@@ -1,7 +1,7 @@
-//! What a campaign with expensive drills has learned about its failures, so that it does not establish the same facts in every drill.
+//! What a campaign with expensive drills has learned about its failures, so that it does not wait for the same stuck system in every drill.
 //!
-//! A failing drill is played again without its faults, and a stuck system is watched for up to 40 minutes. One bug often fails most drills,
-//! and those costs then multiply the time of a campaign. So once a failure is *familiar*, later drills skip the first, and most skip the second.
+//! A stuck system is watched for up to 40 minutes. One bug often fails most drills, and that wait then multiplies the time of a campaign.
+//! So once a failure is *familiar*, most later drills wait only until the system is suspected to be stuck.
 //!
 //! Invariants:
 //! - Nothing changes before a drill has failed, so a campaign that passes has waited in full in every drill.
@@ -63,7 +63,7 @@ impl Hindsight {
         }
         let is_new_cell = tested.is_stuck && seen.stuck_cells.insert(attempt.cell);
 
-        if seen.is_familiar() && (!was_familiar || is_new_cell) {
+        if seen.is_familiar() && !seen.stuck_cells.is_empty() && (!was_familiar || is_new_cell) {
             self.version += 1;
         }
     }
@@ -71,10 +71,6 @@ impl Hindsight {
     /// Changes whenever this may give a drill another result.
     pub(super) const fn version(&self) -> usize {
         self.version
-    }
-
-    pub(super) fn is_familiar(&self, identity: &str) -> bool {
-        self.by_identity.get(identity).is_some_and(Seen::is_familiar)
     }
 
     /// Whether a drill of this cell should first be played with a short wait for its recovery.

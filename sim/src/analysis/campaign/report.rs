@@ -295,7 +295,6 @@ impl Report {
         } else if let Some(failure) = &tested.failure {
             let failed = self.failed(failure, &tested.identity);
             failed.liveness = tested.liveness;
-            failed.is_stuck |= tested.is_stuck;
             if failed.seeds.first().is_none_or(|first| seed < *first) {
                 failed.first_facts = tested.facts.as_deref().cloned();
             }

@@ -136,10 +136,10 @@ impl<S: Driver> Shrinking<'_, S> {
     /// `None` if the failure is no long wait, or if the result only recovers slowly.
     fn with_short_waits(&self, progress: &mut dyn FnMut(u64, &DrillSpec)) -> Option<Smallest> {
         let waits = plainer::shorter_wait::<S>(&self.original, &self.first)?;
-        let hurried = plainer::hurried(&self.original, waits);
-        self.play(&hurried, self.with_calls(), self.task.stop)?;
+        let short = plainer::ending_early(&self.original, waits);
+        self.play(&short, self.with_calls(), self.task.stop)?;
 
-        let small = self.reduce(hurried, self.with_calls(), progress)?;
+        let small = self.reduce(short, self.with_calls(), progress)?;
         let anchored = self.anchor(&small.scenario);
 
         anchored.into_iter().chain([small.scenario]).find_map(|drill| {

@@ -97,7 +97,7 @@ pub(super) fn shorter_wait<S: Driver>(scenario: &DrillSpec, record: &Record) -> 
 }
 
 /// A drill that ends with its last step, and then has this long to recover.
-pub(super) fn hurried(scenario: &DrillSpec, waits: Duration) -> DrillSpec {
+pub(super) fn ending_early(scenario: &DrillSpec, waits: Duration) -> DrillSpec {
     let is_scheduled = |step: &Step<Trigger>| matches!(step.start, Start::At(_)) && step.every.is_none();
     let last = scenario.moments().into_iter().rfind(|moment| *moment < scenario.time_limit);
     let may_end_early = scenario.steps.iter().all(is_scheduled) && !scenario.has_timed_expectation();

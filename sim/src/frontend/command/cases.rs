@@ -94,6 +94,7 @@ impl<'a> CampaignResult<'a> {
         let mut seeds = self.seeds();
         seeds.findings.extend(self.report.basis.warnings(self.report.totals.seeds).map(Finding::warning));
         seeds.findings.extend(self.report.caveats().into_iter().map(Finding::warning));
+        seeds.findings.extend(self.report.failures.iter().flat_map(|failed| self.unanalysed(failed)));
         for (text, example) in self.report.tolerated() {
             let reproduce = self.command_of_example(example.kept.as_ref(), example.seed);
             seeds.findings.push(Finding { reproduce, ..Finding::warning(text) });
@@ -107,6 +108,23 @@ impl<'a> CampaignResult<'a> {
             rules: self.invariants.iter().copied().chain(RULES).chain(OWN_RULES).chain([WARNING]).collect(),
             cases,
         }
+    }
+
+    /// The seeds of a failure that no finding accounts for.
+    fn unanalysed(&self, failed: &Failed) -> Vec<Finding> {
+        let lists = [
+            (failed.unexplained(), "failed too, perhaps for another cause, and was not analysed"),
+            (failed.unconfirmed.clone(), "seemed stuck too, and was not waited for"),
+        ];
+
+        let mut warnings = Vec::new();
+        for (seeds, what) in lists {
+            let Some(first) = seeds.first() else { continue };
+            let text =
+                format!("`{}`: each of these seeds {what}: {}", failed.identity, first_and_more(&seeds));
+            warnings.push(Finding { reproduce: self.command_of_seed(*first), ..Finding::warning(text) });
+        }
+        warnings
     }
 
     pub(super) fn page(&self) -> String {

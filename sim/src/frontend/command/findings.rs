@@ -307,10 +307,7 @@ impl<'a> Findings<'a> {
         let drill = Arc::clone(&draft.drill);
         let unrecorded = draft.found.clone();
 
-        // Only the rate depends on these runs. The failure itself has been confirmed with the whole wait.
-        let measured =
-            if failed.is_stuck { drill.hurried() } else { None }.unwrap_or_else(|| Arc::clone(&drill));
-        let measure = || campaign::measure(&*measured, &failed.failure, &options, is_foreign, stop);
+        let measure = || campaign::measure(&*drill, &failed.failure, &options, is_foreign, stop);
 
         let mut story = None;
         let mut record = || {

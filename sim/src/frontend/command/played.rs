@@ -7,7 +7,7 @@ use crate::analysis::replay::{Comparison, Difference};
 use crate::model::exit::Exit;
 use crate::model::record::Conclusion;
 use crate::model::record::basis::Skipped;
-use crate::model::scenario::stack::CHECK;
+use crate::model::scenario::stack::{CHECK, SETUP};
 use crate::model::scenario::{CHECKED, Demands, MEETS_WORK, RESUMES};
 use crate::model::text::say::{self, Fact};
 use crate::model::verdict::Waivers;
@@ -99,6 +99,14 @@ impl Played {
 
     fn waivers(&self) -> Waivers<'_> {
         self.outcome.waivers(&self.head.hosts, self.fails.as_slice())
+    }
+
+    /// Whether it is a stack whose violation can be understood without the timeline. That is not so for a failed set-up, whose reason is in
+    /// the output of its programs.
+    pub(super) fn has_self_contained_failure(&self) -> bool {
+        let violation = self.outcome.record.decisive_violation();
+        let is_after_setup = violation.is_some_and(|violation| violation.oracle != SETUP.name);
+        self.outcome.wording.is_stack && matches!(self.conclusion, Conclusion::Fail(_)) && is_after_setup
     }
 
     /// Whether it is a finding whose trigger did not come.

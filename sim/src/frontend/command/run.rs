@@ -246,7 +246,8 @@ impl<'b> Teller<'_, 'b> {
                     )?;
                 }
                 if in_full {
-                    let is_brief = played.conclusion == Conclusion::Pass && played.outcome.wording.is_stack;
+                    let has_passed = played.conclusion == Conclusion::Pass && played.outcome.wording.is_stack;
+                    let is_brief = has_passed || played.has_self_contained_failure();
                     let detail = match args.verbose {
                         true => Detail::Whole,
                         false if is_brief => Detail::Brief,

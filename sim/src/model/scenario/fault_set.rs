@@ -36,6 +36,12 @@ impl FaultClass {
     }
 }
 
+impl fmt::Display for FaultClass {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(format!("{} {}", self.verb, self.target).trim_end())
+    }
+}
+
 /// A set of faults, written `kill db and partition web`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
@@ -54,6 +60,15 @@ impl FaultSet {
     /// Whether it has no fault.
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
+    }
+
+    /// The text of the set, followed by the meaning of its verbs: `kill db and reset web (a power loss; a reset of open connections)`.
+    pub(crate) fn explained(&self) -> String {
+        let meaning = |class: &FaultClass| VerbId::of(&class.verb).properties().meaning;
+        let mut meanings: Vec<&str> = self.0.iter().map(meaning).filter(|text| !text.is_empty()).collect();
+        meanings.dedup();
+
+        if meanings.is_empty() { self.to_string() } else { format!("{self} ({})", meanings.join("; ")) }
     }
 
     /// Only its procedures.
@@ -77,9 +92,7 @@ impl fmt::Display for FaultSet {
             return f.write_str("no fault");
         }
 
-        let text =
-            |FaultClass { verb, target }: &FaultClass| format!("{verb} {target}").trim_end().to_owned();
-        f.write_str(&self.0.iter().map(text).collect::<Vec<_>>().join(" and "))
+        f.write_str(&self.0.iter().map(FaultClass::to_string).collect::<Vec<_>>().join(" and "))
     }
 }
 

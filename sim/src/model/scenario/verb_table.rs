@@ -107,6 +107,14 @@ pub(crate) struct Properties {
     pub(crate) only_slows: bool,
     /// The verb that stands for it in the identity of a failure.
     pub(crate) counts_as: Option<VerbId>,
+    /// What happens to the victim, for the reader of a finding. Empty if the name of the verb says that.
+    pub(crate) meaning: &'static str,
+}
+
+impl Properties {
+    const fn meaning(self, meaning: &'static str) -> Self {
+        Self { meaning, ..self }
+    }
 }
 
 const OTHER: Properties = Properties {
@@ -120,6 +128,7 @@ const OTHER: Properties = Properties {
     fails_writes: false,
     only_slows: false,
     counts_as: None,
+    meaning: "",
 };
 const NO_FAULT: Properties = Properties { eligibility: Eligibility::Never, ..OTHER };
 const LINKS: Properties =
@@ -202,36 +211,36 @@ table! {
     Isolate "isolate" => PARTITION,
     Cut "cut" => PARTITION,
     Hold "hold" => PARTITION,
-    Link "link" => Properties { only_slows: true, ..LINKS },
+    Link "link" => Properties { only_slows: true, ..LINKS }.meaning("a slow or lossy network"),
     CorruptFrames "corrupt_frames" => Properties { eligibility: Eligibility::CorruptMessages, ..LINKS },
     ReplayFrames "replay_frames" => Properties { ending: Ending::AtOnce, eligibility: Eligibility::ReplayedMessages, ..LINKS },
-    Reset "reset" => Properties { ending: Ending::AtOnce, ..STREAMS },
-    ResetMidMessage "reset_mid_message" => STREAMS,
-    HalfOpen "half_open" => Properties { ending: Ending::AtOnce, ..STREAMS },
+    Reset "reset" => Properties { ending: Ending::AtOnce, ..STREAMS }.meaning("a reset of open connections"),
+    ResetMidMessage "reset_mid_message" => STREAMS.meaning("a connection reset within a message"),
+    HalfOpen "half_open" => Properties { ending: Ending::AtOnce, ..STREAMS }.meaning("connections that break silently"),
     DelayConnection "delay_connection" => Properties { only_slows: true, ..STREAMS },
-    ShortReads "short_reads" => Properties { only_slows: true, ..STREAMS },
-    ShortWrites "short_writes" => Properties { only_slows: true, ..STREAMS },
-    ErrorReply "error_reply" => Properties { victim: Victim::Work, eligibility: Eligibility::AnswersHttp, ..LINKS },
+    ShortReads "short_reads" => Properties { only_slows: true, ..STREAMS }.meaning("reads that return fewer bytes"),
+    ShortWrites "short_writes" => Properties { only_slows: true, ..STREAMS }.meaning("writes that accept fewer bytes"),
+    ErrorReply "error_reply" => Properties { victim: Victim::Work, eligibility: Eligibility::AnswersHttp, ..LINKS }.meaning("an HTTP error as the answer"),
     DnsFailure "dns_failure" => Properties { victim: Victim::Host, ending: Ending::LiftedOrGivesUp, ..LINKS },
-    Kill "kill" => Properties { ending: Ending::Restart, ..POWER },
+    Kill "kill" => Properties { ending: Ending::Restart, ..POWER }.meaning("a power loss"),
     Restart "restart" => Properties { eligibility: Eligibility::Never, counts_as: Some(VerbId::Kill), ..POWER },
-    Crash "crash" => EXIT,
-    Stop "stop" => EXIT,
-    Pause "pause" => PROCESS,
-    Starve "starve" => Properties { only_slows: true, ..PROCESS },
+    Crash "crash" => EXIT.meaning("SIGKILL"),
+    Stop "stop" => EXIT.meaning("a graceful shutdown"),
+    Pause "pause" => PROCESS.meaning("a frozen process"),
+    Starve "starve" => Properties { only_slows: true, ..PROCESS }.meaning("threads that wait for the CPU"),
     DelayTask "delay_task" => Properties { needs: Some(Facility::Barriers), victim: Victim::Work, ..PROCESS },
-    Disk "disk" => DISK,
-    FailSync "fail_sync" => DISK,
+    Disk "disk" => DISK.meaning("a slow, full or failing disk"),
+    FailSync "fail_sync" => DISK.meaning("a failed fsync"),
     DiskError "disk_error" => Properties { eligibility: Eligibility::Survives, ..DISK },
     CorruptFile "corrupt_file" => DAMAGE,
     TruncateFile "truncate_file" => DAMAGE,
-    ClockStep "clock_step" => Properties { ending: Ending::AtOnce, ..CLOCK },
-    ClockRate "clock_rate" => CLOCK,
+    ClockStep "clock_step" => Properties { ending: Ending::AtOnce, ..CLOCK }.meaning("a jump of the clock"),
+    ClockRate "clock_rate" => CLOCK.meaning("a clock that runs fast or slow"),
     ClockFreeze "clock_freeze" => CLOCK,
-    Failover "failover" => Properties { endangers_data: true, cuts_power: true, ..FAILOVER },
-    ReadOnly "read_only" => Properties { ending: Ending::Lifted, ..FAILOVER },
-    Race "race" => RACE,
-    Overlap "overlap" => Properties { ending: Ending::Lifted, ..RACE },
+    Failover "failover" => Properties { endangers_data: true, cuts_power: true, ..FAILOVER }.meaning("a move to a new address"),
+    ReadOnly "read_only" => Properties { ending: Ending::Lifted, ..FAILOVER }.meaning("a database that refuses writes"),
+    Race "race" => RACE.meaning("two requests at once"),
+    Overlap "overlap" => Properties { ending: Ending::Lifted, ..RACE }.meaning("several users at once"),
     Hang "hang" => Properties { eligibility: Eligibility::Scripted, ..OTHER },
     Run "run" => Properties { eligibility: Eligibility::Scripted, ..OTHER },
     AddNode "add_node" => NO_FAULT,

@@ -45,7 +45,7 @@ pub(super) fn after_the_drill<'s, S: System>(
     cluster.end_drill();
     phases.drill_end = Some(now);
     cluster.tell(None, EventKind::Phase, || {
-        "the drill is over: faults end, and the cluster has to recover".to_owned()
+        "the drill is over: faults end, and the system has to recover".to_owned()
     });
     wait_for_commands(conductor)?;
     resume(conductor, phases.within)?;

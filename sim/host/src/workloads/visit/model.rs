@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use firedrill::say::shortened;
 
 use super::plan::Plan;
-use super::reading::{Reading, STATUS, TAG};
+use super::reading::{Reading, STATUS, TAG, describe_path};
 use super::session::Session;
 use super::words::looks_like_time;
 use crate::workloads::http::Response;
@@ -319,7 +319,7 @@ impl Model {
             Some(difference) if difference.path == STATUS => {
                 Some(format!("its status is {}", response.status))
             }
-            Some(difference) => Some(format!("{} differs", difference.path)),
+            Some(difference) => Some(format!("{} differs", describe_path(&difference.path))),
             None if has_new_error => Some("it reports an error".to_owned()),
             None => lacks.map(|name| format!("it lacks {name}")),
         }
@@ -331,17 +331,18 @@ impl Difference {
     pub(super) fn describe(&self, tag: &str) -> String {
         let Self { path, expected: Expected { values: expected, .. }, seen, .. } = self;
         let quoted = |values: &[String]| shortened(&values.join(", "), QUOTED_MAX).to_string();
+        let field = describe_path(path);
 
         let text = if path == STATUS {
             format!("gets {} instead of {}", quoted(seen), quoted(expected))
         } else if seen.is_empty() {
-            format!("lacks {path}")
+            format!("lacks {field}")
         } else if expected.is_empty() {
-            format!("has {path}")
+            format!("has {field}")
         } else if seen.len() != expected.len() {
-            format!("has {path} {} times instead of {}", seen.len(), expected.len())
+            format!("has {field} {} times instead of {}", seen.len(), expected.len())
         } else {
-            format!("has {} instead of {} in {path}", quoted(seen), quoted(expected))
+            format!("has {} instead of {} in {field}", quoted(seen), quoted(expected))
         };
         text.replace(TAG, tag)
     }

@@ -71,6 +71,32 @@ pub(super) fn field_name(path: &str) -> String {
     last.split('[').find(|name| !name.is_empty()).unwrap_or(last).trim_end_matches(']').replace(TAG, "")
 }
 
+/// A path for the reader of a finding. `lines[travel].cents` becomes `lines[].cents of the element with "travel"`.
+pub(super) fn describe_path(path: &str) -> String {
+    // A name on a page is no path, and may contain brackets.
+    if path.starts_with('"') {
+        return path.to_owned();
+    }
+
+    let mut parts = path.split('[');
+    let mut field = parts.next().unwrap_or_default().to_owned();
+    let mut innermost_label = "";
+    for part in parts {
+        let Some((label, rest)) = part.split_once(']') else { return path.to_owned() };
+        field += &format!("[]{rest}");
+        if !label.is_empty() {
+            innermost_label = label;
+        }
+    }
+
+    match (field.strip_prefix("[].").unwrap_or(&field), innermost_label) {
+        ("[]", "") => "an element".to_owned(),
+        (field, "") => field.to_owned(),
+        ("[]", label) => format!("the element with {label:?}"),
+        (field, label) => format!("{field} of the element with {label:?}"),
+    }
+}
+
 impl Reading {
     pub(super) fn of_transcript(transcript: Transcript, plan: &Plan, session: &Session) -> Self {
         let reading = match &transcript.answer {
@@ -249,4 +275,26 @@ fn is_keyed_by_id(fields: &serde_json::Map<String, Value>, own_ids: &[(String, S
 
     let has_names = || fields.values().any(|field| tags(&field.to_string()).next().is_some());
     fields.keys().all(|key| is_id(key) || is_own(key)) && fields.values().all(Value::is_object) && has_names()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_path_names_the_element_of_a_list_in_words() {
+        for (path, described) in [
+            ("owner.name", "owner.name"),
+            ("tags[]", "tags[]"),
+            ("[]", "an element"),
+            ("[milk]", r#"the element with "milk""#),
+            ("[milk].title", r#"title of the element with "milk""#),
+            ("[milk].lines[travel].cents", r#"lines[].cents of the element with "travel""#),
+            ("notes[milk].tags[]", r#"notes[].tags[] of the element with "milk""#),
+            (r#""a[b]""#, r#""a[b]""#),
+            ("odd[key", "odd[key"),
+        ] {
+            assert_eq!(describe_path(path), described);
+        }
+    }
 }

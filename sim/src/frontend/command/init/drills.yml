@@ -13,9 +13,11 @@ permissions:
   contents: read
 
 env:
-  # How long each campaign looks for failures. Shrinking them can take as long again.
+  # How long each campaign looks for failures, and for how much longer it shrinks those that it has found.
   BUDGET: @BUDGET@
+  SHRINK_FOR: @SHRINK_FOR@
   NIGHTLY_BUDGET: @NIGHTLY_BUDGET@
+  NIGHTLY_SHRINK_FOR: @NIGHTLY_SHRINK_FOR@
 
 jobs:
   drills:
@@ -37,10 +39,11 @@ jobs:
         # A known failure must not stop the search for others.
         if: ${{ !cancelled() && steps.play.outcome != 'skipped' }}
         run: |
-          options=(--budget "$BUDGET" --seed-from-commit)
+          options=(--budget "$BUDGET" --shrink-for "$SHRINK_FOR" --seed-from-commit)
           if [ "$GITHUB_EVENT_NAME" = schedule ]; then
             # Every night has new seeds, even without a new commit.
-            options=(--budget "$NIGHTLY_BUDGET" --seeds "${GITHUB_RUN_NUMBER}000000000..${GITHUB_RUN_NUMBER}999999999")
+            seeds=${GITHUB_RUN_NUMBER}000000000..${GITHUB_RUN_NUMBER}999999999
+            options=(--budget "$NIGHTLY_BUDGET" --shrink-for "$NIGHTLY_SHRINK_FOR" --seeds "$seeds")
           fi
           @FUZZ@
       - name: Write a page for each finding

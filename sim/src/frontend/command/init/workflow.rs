@@ -124,7 +124,9 @@ pub(super) fn workflow(subject: Subject<'_>, source: Option<&Git>, build: Option
     let has_many = matches!(subject, Subject::Turmoil(_));
     let indented = |text: &str, depth| text.trim_end().replace('\n', &format!("\n{}", " ".repeat(depth)));
     let text = include_str!("drills.yml")
-        .replace("@BUDGET@", if has_many { "1min" } else { "5min" })
+        .replace("@BUDGET@", if has_many { "1min" } else { "3min" })
+        .replace("@SHRINK_FOR@", if has_many { "30s" } else { "2min" })
+        .replace("@NIGHTLY_SHRINK_FOR@", if has_many { "2min" } else { "15min" })
         .replace("@NIGHTLY_BUDGET@", if has_many { "10min" } else { "60min" })
         .replace("@PLAY@", &indented(&scripts.play, 10))
         .replace("@FUZZ@", &indented(&scripts.fuzz, 10))

@@ -1,4 +1,4 @@
-//! A stack that has passed, on one screen: its faults, what was not checked, the verdict and the next command.
+//! The run of a stack on one screen: its faults, what was not checked, the verdict and the next command.
 
 use std::fmt;
 
@@ -12,6 +12,8 @@ use crate::output::terminal::wrap::labelled;
 
 /// Further faults are counted.
 const FAULTS_MAX: usize = 3;
+
+pub(super) const AFTER_FAILURE: &str = "`identity` names the failure, for `fails` and `known` in a scenario. --verbose shows every event and every check.";
 
 pub(super) fn write_head(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize) -> fmt::Result {
     let record = &played.outcome.record;

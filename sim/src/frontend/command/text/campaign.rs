@@ -14,7 +14,7 @@ use crate::frontend::command::shell::quoted;
 use crate::frontend::command::warnings::is_under_test_harness;
 use crate::model::record::Conclusion;
 use crate::model::record::ShownExchange;
-use crate::model::scenario::USUAL_SEEDS;
+use crate::model::scenario::{FaultSet, USUAL_SEEDS};
 use crate::model::seeds::Seeds;
 use crate::model::text::say::{self, count, span};
 use crate::output::promises::PromiseTable;
@@ -74,8 +74,12 @@ impl Display for Page<'_> {
         let findings = report.findings();
 
         writeln!(f, "{}", paint(STRONG, format!("fuzz {}", report.profile).trim_end()))?;
-        for failed in &findings {
-            self.failed(f, failed)?;
+        for (position, failed) in findings.iter().enumerate() {
+            let is_repeated = !is_verbose && findings[..position].iter().any(|it| it.has_symptom_of(failed));
+            match failed.found.as_ref().filter(|_| is_repeated) {
+                Some(found) => self.further_cause(f, failed, found)?,
+                None => self.failed(f, failed)?,
+            }
 
             let shown = failed.found.as_ref().map(|found| found.seed);
             let others: Vec<u64> = failed.seeds.iter().copied().filter(|seed| Some(*seed) != shown).collect();
@@ -246,8 +250,8 @@ impl Page<'_> {
         if let Some(found) = &failed.found
             && let Some(needs) = &found.needs
         {
-            let caveat = if found.cut_short { " (or fewer faults: shrinking did not finish)" } else { "" };
-            line("needs", &format!("{needs}{caveat}"))?;
+            let caveat = if found.cut_short { ", or fewer faults: shrinking did not finish" } else { "" };
+            line("needs", &format!("{}{caveat}", needs.explained()))?;
         }
         let unit = if self.result.report.crash_points().is_some() { "runs" } else { "seeds" };
         line(unit, &failed_seeds(failed))?;
@@ -272,6 +276,27 @@ impl Page<'_> {
         self.next_commands(f, failed)
     }
 
+    /// A finding that differs from an earlier one only in its faults. It is often the same bug, so its evidence is left to its story.
+    fn further_cause(&self, f: &mut fmt::Formatter<'_>, failed: &Failed, found: &Found) -> fmt::Result {
+        let needs = found.needs.as_ref().map(FaultSet::explained).unwrap_or_default();
+        let which = format!("{} {}", noun(failed.seeds.len(), "seed"), failed_seeds(failed));
+        let headline = format!("The same failure after {needs}, in {which}");
+        writeln!(f, "\n  {} {}", paint(BAD, "✗"), hanging(&headline, 4, self.cells))?;
+        writeln!(f, "    {}{}", paint(FAINT, "identity  "), failed.identity)?;
+
+        match self.result.lost.and_then(|_| self.result.path(found, "toml")) {
+            Some(drill) => writeln!(f, "    {} explain {}{}", name(), quoted(&drill), self.flags(found)),
+            None => self.again(f, failed),
+        }
+    }
+
+    /// The flags that make a command play a finding as the campaign did.
+    fn flags(&self, found: &Found) -> String {
+        let mut flags = self.result.venue(&found.venue).1.to_owned();
+        flags.extend(self.result.report.sabotage.as_ref().map(|guard| format!(" --sabotage {guard}")));
+        flags
+    }
+
     fn next_commands(&self, f: &mut fmt::Formatter<'_>, failed: &Failed) -> fmt::Result {
         let Some(found) = &failed.found else { return self.again(f, failed) };
         let path = |extension| self.result.lost.and_then(|_| self.result.path(found, extension));
@@ -284,8 +309,7 @@ impl Page<'_> {
             return writeln!(f, "    {}{drill}", paint(FAINT, "file      "));
         }
 
-        let mut flags = self.result.venue(&found.venue).1.to_owned();
-        flags.extend(self.result.report.sabotage.as_ref().map(|guard| format!(" --sabotage {guard}")));
+        let flags = self.flags(found);
         let name = name();
         let drill = quoted(&drill);
 

@@ -5,7 +5,8 @@ use std::fmt::{self, Display};
 use std::io::{self, Write};
 use std::time::Duration;
 
-use super::{brief, verdict};
+use super::brief;
+use super::verdict::{self, Evidence};
 use crate::frontend::command::played::Played;
 use crate::model::record::basis::Tally;
 use crate::model::record::basis::brief::ALLOWED;
@@ -78,7 +79,7 @@ pub(in crate::frontend::command) enum Detail {
     Reasons,
     /// All but the header and the timeline.
     Seen,
-    /// For a stack that has passed: its faults, what was not checked, and the verdict.
+    /// For a stack: the verdict, what failed or what was not checked, and the next command.
     Brief,
     /// Everything, with the timeline folded.
     Folded,
@@ -129,17 +130,62 @@ impl Page<'_> {
         Ok(false)
     }
 
-    fn basis(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { played, detail, cells } = *self;
+    fn is_brief_failure(&self) -> bool {
+        let is_short = matches!(self.detail, Detail::Brief | Detail::Reasons | Detail::Verdict);
+        is_short && self.played.has_self_contained_failure()
+    }
 
-        // The line of a pass names the system itself.
-        if detail == Detail::Basis || played.conclusion != Conclusion::Pass {
-            labelled(f, "system", say::system(played.backend), cells)?;
+    /// Writes the failure before anything else, and leaves out what held.
+    fn brief_failure(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { played, detail, cells } = *self;
+        if detail == Detail::Brief {
+            writeln!(f, "{}", paint(STRONG, &played.head.name))?;
         }
 
+        verdict::conclusion(f, played, cells)?;
+        verdict::reasons(f, played, Evidence::Essential, cells)?;
+        self.basis(f)?;
+        verdict::remarks(f, &played.outcome, cells)?;
+
+        if detail == Detail::Reasons {
+            return Ok(());
+        }
+        writeln!(f, "\n  {}", paint(FAINT, hanging(brief::AFTER_FAILURE, 2, cells)))?;
+        self.next_commands(f)
+    }
+
+    fn next_commands(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { played, cells, .. } = *self;
+
+        if let Some(renew) = played.renew.as_ref().filter(|_| played.is_stale()) {
+            let advice =
+                "look for the failure again, and replace this file; if it is not found, delete the file:";
+            return writeln!(f, "\n  {}\n{renew}", paint(STRONG, hanging(advice, 2, cells)));
+        }
+        if let Some(explain) = &played.explain
+            && matches!(played.conclusion, Conclusion::Fail(_))
+            && played.outcome.record.failure().is_some()
+        {
+            write!(f, "\n  {}\n{explain}", paint(STRONG, "find the cause:"))?;
+        }
+        writeln!(f, "\n  {}\n{}", paint(STRONG, "see it again:"), played.reproduce)
+    }
+
+    fn basis(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { played, detail, cells } = *self;
         let basis = &played.outcome.record.basis;
-        let facts = if detail == Detail::Brief { basis.brief_facts() } else { basis.facts() };
-        write_facts(f, facts, cells)?;
+
+        if self.is_brief_failure() {
+            write_facts(f, basis.caveats(), cells)?;
+        } else if detail == Detail::Brief {
+            write_facts(f, basis.brief_facts(), cells)?;
+        } else {
+            // The line of a pass names the system itself.
+            if detail == Detail::Basis || played.conclusion != Conclusion::Pass {
+                labelled(f, "system", say::system(played.backend), cells)?;
+            }
+            write_facts(f, basis.facts(), cells)?;
+        }
 
         // These lines are to be copied, so they are neither labelled nor wrapped.
         if !basis.outside.missing.is_empty() {
@@ -161,6 +207,9 @@ impl Display for Page<'_> {
         let Self { played, detail, cells } = *self;
         let outcome = &played.outcome;
 
+        if self.is_brief_failure() {
+            return self.brief_failure(f);
+        }
         match detail {
             Detail::Basis => return self.basis(f),
             Detail::Brief => {
@@ -194,23 +243,11 @@ impl Display for Page<'_> {
 
         self.basis(f)?;
         verdict::conclusion(f, played, cells)?;
-        verdict::reasons(f, played, cells)?;
+        verdict::reasons(f, played, Evidence::All, cells)?;
         if detail == Detail::Reasons || played.conclusion.is_success() {
             return Ok(());
         }
-
-        if let Some(renew) = played.renew.as_ref().filter(|_| played.is_stale()) {
-            let advice =
-                "look for the failure again, and replace this file; if it is not found, delete the file:";
-            return writeln!(f, "\n  {}\n{renew}", paint(STRONG, hanging(advice, 2, cells)));
-        }
-        if let Some(explain) = &played.explain
-            && matches!(played.conclusion, Conclusion::Fail(_))
-            && outcome.record.failure().is_some()
-        {
-            write!(f, "\n  {}\n{explain}", paint(STRONG, "find the cause:"))?;
-        }
-        writeln!(f, "\n  {}\n{}", paint(STRONG, "see it again:"), played.reproduce)
+        self.next_commands(f)
     }
 }
 

@@ -24,6 +24,14 @@ pub(super) const HOW_TO_WAIVE: &str = "If that is meant, say why under [oracles.
 /// The faults that a verdict lists.
 const FAULTS_MAX: usize = 4;
 
+/// How much is said about a violation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Evidence {
+    /// Without the rule and the nodes, which its identity repeats.
+    Essential,
+    All,
+}
+
 /// Writes each expectation with its verdict.
 pub(super) fn expectations(f: &mut fmt::Formatter<'_>, outcome: &Outcome, cells: usize) -> fmt::Result {
     if outcome.expectations().next().is_none() {
@@ -192,7 +200,12 @@ fn what_held(played: &Played) -> String {
 }
 
 /// Writes the evidence of a verdict that is no pass.
-pub(super) fn reasons(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize) -> fmt::Result {
+pub(super) fn reasons(
+    f: &mut fmt::Formatter<'_>,
+    played: &Played,
+    evidence: Evidence,
+    cells: usize,
+) -> fmt::Result {
     let outcome = &played.outcome;
     if let Some(difference) = played.parted() {
         writeln!(f)?;
@@ -206,7 +219,7 @@ pub(super) fn reasons(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize)
     }
 
     if let Some(violation) = &outcome.record.violation {
-        broken(f, played, violation, cells)?;
+        broken(f, played, violation, evidence, cells)?;
         outcome.record.identity.iter().try_for_each(|identity| labelled(f, "identity", identity, cells))?;
         if let Some(fails) = played.fails.as_ref().filter(|_| !played.is_known()) {
             labelled(f, "fails", &format!("the file expects only `{fails}`"), cells)?;
@@ -235,7 +248,13 @@ fn headline(played: &Played) -> String {
 }
 
 /// The evidence of a violation, and the faults that came before it.
-fn broken(f: &mut fmt::Formatter<'_>, played: &Played, violation: &BrokenRule, cells: usize) -> fmt::Result {
+fn broken(
+    f: &mut fmt::Formatter<'_>,
+    played: &Played,
+    violation: &BrokenRule,
+    evidence: Evidence,
+    cells: usize,
+) -> fmt::Result {
     let record = &played.outcome.record;
     let mut lines = Vec::new();
     let is_in_headline =
@@ -260,10 +279,14 @@ fn broken(f: &mut fmt::Formatter<'_>, played: &Played, violation: &BrokenRule, c
         when.push_str(&format!(": did not recover within {}", span(Duration::from_micros(limit_us))));
     }
     lines.push(("when", when));
-    lines.push(("nodes", violation.nodes.join(", ")));
+    if evidence == Evidence::All {
+        lines.push(("nodes", violation.nodes.join(", ")));
+    }
     lines.push(("faults", faults(record, violation.at_us)));
-    lines.push(("rule", format!("{} ({})", violation.oracle, violation.invariant)));
-    lines.push(("source", violation.source.to_owned()));
+    if evidence == Evidence::All {
+        lines.push(("rule", format!("{} ({})", violation.oracle, violation.invariant)));
+        lines.push(("source", violation.source.to_owned()));
+    }
 
     writeln!(f)?;
     lines.retain(|(_, value)| !value.is_empty());

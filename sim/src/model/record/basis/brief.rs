@@ -24,9 +24,21 @@ impl Basis {
         let of_visit = self.learned.iter().flat_map(|learned| learned.blind_spots());
         facts.extend(of_visit.map(|line| (NOT_CHECKED, line)));
 
+        facts.extend(self.irregularities());
+        facts
+    }
+
+    /// For a run that has failed. What it would have checked afterwards does not matter, but these may explain the failure.
+    pub(crate) fn caveats(&self) -> Vec<Fact> {
+        self.outside.facts().chain(self.irregularities()).collect()
+    }
+
+    /// The checks that were skipped, the warnings, and the system calls that were refused.
+    fn irregularities(&self) -> Vec<Fact> {
         // The last line of a run already names the command for the table `[fuzz]`.
         let skipped = self.skipped.iter().filter(|it| !it.warning && it.check != "fuzz");
-        facts.extend(skipped.map(|it| (SKIPPED, it.text())));
+        let mut facts: Vec<Fact> = skipped.map(|it| (SKIPPED, it.text())).collect();
+
         facts.extend(self.warnings().map(|warning| (WARNING, warning)));
         facts.extend(self.refused_calls.iter().map(|call| ("refused", call.clone())));
         facts

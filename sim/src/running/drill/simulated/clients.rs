@@ -66,8 +66,8 @@ impl<S: System> Simulated<'_, S> {
         let (recovered, (up, booted)) = (self.has_quorum(), self.how_many());
         self.tell(None, EventKind::Phase, || match up {
             0 if booted > 0 => "no node is up: nothing was left that could recover".to_owned(),
-            _ if recovered => "the cluster has recovered".to_owned(),
-            _ => format!("{up} of {booted} nodes are up: the cluster owes its clients no answer"),
+            _ if recovered => "the system has recovered".to_owned(),
+            _ => format!("{up} of {booted} nodes are up: too few to have to answer clients"),
         });
     }
 
