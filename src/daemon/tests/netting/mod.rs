@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod clients;
+mod copied_file;
 mod deploy;
 pub(crate) mod document;
 mod embedded;

@@ -7,6 +7,7 @@ pub(crate) enum Fault {
     LedgerReplaced,
     LedgerBehind,
     LedgerMoved,
+    LedgerCopied,
     LossNotAccepted,
     NotActivated,
     PeersDiffer,
@@ -19,11 +20,12 @@ pub(crate) enum Fault {
 }
 
 impl Fault {
-    pub(crate) const ALL: [Self; 13] = [
+    pub(crate) const ALL: [Self; 14] = [
         Self::LedgerMissing,
         Self::LedgerReplaced,
         Self::LedgerBehind,
         Self::LedgerMoved,
+        Self::LedgerCopied,
         Self::LossNotAccepted,
         Self::NotActivated,
         Self::PeersDiffer,
@@ -45,6 +47,7 @@ impl Fault {
             Self::LedgerReplaced => "ledger_replaced",
             Self::LedgerBehind => "ledger_behind",
             Self::LedgerMoved => "ledger_moved",
+            Self::LedgerCopied => "ledger_copied",
             Self::LossNotAccepted => "loss_not_accepted",
             Self::NotActivated => "not_activated",
             Self::PeersDiffer => "peers_differ",
@@ -76,6 +79,10 @@ impl Fault {
             Self::LedgerMoved => {
                 "this SQLite file is an old copy of a ledger that a peer has in a PostgreSQL: name that PostgreSQL in [store] url, \
                  and restart the node"
+            }
+            Self::LedgerCopied => {
+                "a peer has a copy of this SQLite file, so money could be spent on both: find out which file is the real ledger, and \
+                 stop the other node. Each file may have payments that the other lacks, which callers then have to repeat"
             }
             Self::LossNotAccepted => {
                 "the database lacks transactions that this node or a peer has seen, and store.state_folder is set: let [store] url lead to the \

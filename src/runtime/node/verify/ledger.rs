@@ -17,6 +17,7 @@ use super::activation::{Ballot, Voter};
 use super::claim::{Claim, Stance, Store};
 use super::duty::{Duties, Duty};
 use super::fault::Fault;
+use super::file_claim;
 use super::gate::Access;
 use super::gossip::{Exchange, is_claimed};
 use super::judge::{Judge, Peers, Reading, Verdict};
@@ -60,6 +61,8 @@ struct State {
     is_unreadable: bool,
     /// Whether this is a backup of an SQLite file from before its move. That stays true when the peer who showed it is gone.
     has_moved: bool,
+    /// Whether a peer in view has served a copy of this SQLite file.
+    is_copied: bool,
     reconnect_at: Instant,
 }
 
@@ -88,6 +91,7 @@ impl LedgerCheck {
             loss_policy: LossPolicy::Report,
             is_unreadable: false,
             has_moved: false,
+            is_copied: false,
             reconnect_at: now,
         };
         Self {
@@ -214,8 +218,11 @@ impl LedgerCheck {
     fn decide(&self) {
         let now = Instant::now();
         let state = &mut *self.state();
-        if !self.ledger.is_shared() && self.ledger.id().is_some() {
+        let is_file = state.seeds.is_some();
+        let had_served = state.judge.served().is_some();
+        if is_file {
             state.has_moved |= is_claimed(&self.cluster, self.ledger_id());
+            state.is_copied = file_claim::is_served_by_peer(&self.cluster, self.ledger_id());
         }
 
         let reading = self.reading(state);
@@ -245,6 +252,9 @@ impl LedgerCheck {
             }
         }
 
+        if is_file && !had_served && state.judge.served().is_some() {
+            file_claim::publish(&self.cluster, self.ledger_id());
+        }
         self.ledger.gate().set(match (verdict, verdict.fault()) {
             (Verdict::Serve { .. }, _) => Access::Granted(claim.store.instance),
             (_, None) => Access::Pending,
@@ -322,6 +332,7 @@ impl LedgerCheck {
     fn reading(&self, state: &State) -> Reading {
         let found = match &state.examined {
             _ if state.has_moved => return Reading::Wrong(Fault::LedgerMoved),
+            _ if state.is_copied => return Reading::Wrong(Fault::LedgerCopied),
             Some((Ok(found), at)) if at.elapsed() < SILENCE || state.exchange.is_none() => found,
             Some((Err(fault), at)) if at.elapsed() < SILENCE => return Reading::Wrong(*fault),
             Some(_) | None => return Reading::Silent,

@@ -13,6 +13,7 @@ mod claim;
 mod credits;
 mod duty;
 mod fault;
+mod file_claim;
 pub(super) mod gate;
 mod gossip;
 mod judge;
@@ -64,6 +65,8 @@ impl Verifier {
                     _ => Vec::new(),
                 };
                 exchange = Some(Exchange::reserve(&mut config.cluster.facts, expected));
+            } else if let Some(id) = ledger.id() {
+                file_claim::reserve(&mut config.cluster.facts, id.cast_unsigned());
             }
         }
 

@@ -1,4 +1,5 @@
-//! The peers that a node on SQLite has to hear before it first serves, because one of them may have moved its ledger to PostgreSQL.
+//! The peers that a node on SQLite has to hear before it first serves, because one of them may have a copy of its file, or have moved its
+//! ledger to PostgreSQL.
 //!
 //! Absent: PostgreSQL. There, [activation](super::activation) keeps a node off a copy, whether or not it hears anybody.
 //!
@@ -7,8 +8,10 @@
 use std::net::SocketAddr;
 
 use firedrill_core::config::ClusterConfig;
+use firedrill_core::facts::Facts;
 use firedrill_core::wire::message::RecordStatus;
 
+use super::file_claim::has_served;
 use super::gossip::claim_in;
 use crate::ClusterHandle;
 
@@ -45,10 +48,13 @@ impl Seeds {
 fn users_of(cluster: &ClusterHandle, ledger: u64) -> Vec<SocketAddr> {
     let state = cluster.shared.look();
     let records = state.endpoint.node().document().members.values();
+    let uses_ledger = |facts: &Facts| {
+        claim_in(facts).is_some_and(|claim| claim.store.ledger == ledger) || has_served(facts, ledger)
+    };
 
     records
         .filter(|record| record.status == RecordStatus::Alive)
-        .filter(|record| claim_in(&record.facts).is_some_and(|claim| claim.store.ledger == ledger))
+        .filter(|record| uses_ledger(&record.facts))
         .filter_map(|record| record.addr.socket())
         .collect()
 }
