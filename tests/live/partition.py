@@ -45,11 +45,12 @@ defaults
     mode http
     timeout connect 1s
     timeout client 30s
-    timeout server 30s
+    timeout server 35s
+    option redispatch 1
 listen payments
     bind 127.0.0.1:{port}
     option httpchk GET /health/commit
-    default-server check inter 1s fall 2 rise 2
+    default-server check inter 1s fall 2 rise 2 on-marked-down shutdown-sessions
 """
 
 # The packets that one process sends to one port.

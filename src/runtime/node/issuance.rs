@@ -32,7 +32,7 @@ pub struct LeaseStatus {
     pub lease: Option<Lease>,
     /// The last window that was sealed.
     pub tip: Option<Window>,
-    /// The epoch to which this node has promoted itself.
+    /// The epoch to which this node has promoted itself, until it has sealed its first row in that epoch.
     pub promoted: Option<Epoch>,
     /// Whether an operator has paused this node.
     pub paused: bool,
