@@ -24,7 +24,8 @@ const NAMESPACES: i32 = libc::CLONE_NEWNS
     | libc::CLONE_NEWIPC
     | libc::CLONE_NEWUSER
     | libc::CLONE_NEWPID
-    | libc::CLONE_NEWNET;
+    | libc::CLONE_NEWNET
+    | libc::CLONE_NEWTIME;
 
 impl Kernel {
     pub(super) fn new_pid(&mut self) -> Pid {
