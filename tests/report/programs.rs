@@ -145,3 +145,24 @@ fn the_page_of_a_campaign_shows_what_was_survived_and_links_each_failing_cell_to
     assert_eq!(browser.ask(links), json!([1, 1]));
     assert_eq!(browser.errors, [""; 0]);
 }
+
+#[tier::ci]
+#[test]
+fn the_page_of_a_campaign_tells_a_failure_with_two_causes_once() {
+    let mut browser = Browser::start("two-causes");
+    open(&mut browser, &fears_two_faults(), "fuzz stack.toml --seeds 0..11 --report page.html");
+
+    let cards = browser.ask("[...document.querySelectorAll('section.broken')].map((it) => it.innerText)");
+    let cards: Vec<&str> = cards.as_array().unwrap().iter().map(|card| card.as_str().unwrap()).collect();
+    let [first, second] = cards[..] else { panic!("{cards:?}") };
+
+    assert!(
+        first.contains("Check \"sound\" failed") && first.contains("Needs: stop app (a graceful shutdown)"),
+        "{first}"
+    );
+    assert!(
+        !second.contains("Check \"sound\" failed") && second.contains("The same failure after other faults"),
+        "{second}"
+    );
+    assert_eq!(browser.errors, [""; 0]);
+}

@@ -3,7 +3,7 @@
 use super::built_in::notes;
 use super::causes::{assert_in_order, said};
 use super::situations::{cells, fears_two_faults};
-use super::{Stack, answers_before_it_syncs, assert_has};
+use super::{IDLE, Stack, answers_before_it_syncs, assert_has};
 
 const CONTROLS: &str = "testing whether the checks notice";
 const DETERMINISM: &str = "testing whether a run repeats";
@@ -112,7 +112,7 @@ fn a_failure_with_two_causes_is_told_once_with_the_meaning_of_its_faults() {
         &out,
         &[
             "needs stop app (a graceful shutdown)",
-            "✗ The same failure after clock_step app (a jump of the clock), in seed",
+            "✗ The same failure after clock_step app (a jump of the clock) seeds",
             "identity check on app after clock_step app: sound",
             "firedrill explain findings/",
             "`needs` lists the faults without which the drill passes",
@@ -129,4 +129,23 @@ fn a_single_small_seed_is_not_taken_for_a_count() {
     let stack = Stack::new("");
     assert!(said(&stack, "fuzz --seeds 20", 0).contains("(one seed; --seeds 0..20 plays 20 seeds)"));
     assert!(!said(&stack, "fuzz --seeds 20..22", 0).contains("one seed"));
+}
+
+#[tier::ci]
+#[test]
+fn the_drills_that_a_campaign_has_saved_are_listed_by_their_files() {
+    let stack = fears_two_faults();
+    said(&stack, "fuzz stack.toml --seeds 0..11 --shrink-for 0s", 1);
+
+    let out = said(&stack, "run findings", 1);
+    assert!(out.contains("✗ app-clock-back-") && !out.contains("✗ seed-"), "{out}");
+    assert!(out.contains("built-in invariants") && !out.contains("no_panic"), "{out}");
+}
+
+#[test]
+fn a_restart_that_finds_no_host_down_is_no_fault_without_effect() {
+    let steps = "step = [{ at = '1s', restart = 'down' }, { at = '2s', reset = 'app' }]";
+    let out = said(&Stack::new(&format!("{steps}\n[service.app]\n{IDLE}")), "run stack.toml", 0);
+
+    assert!(out.contains("had no effect: reset app") && !out.contains("had no effect: restart"), "{out}");
 }

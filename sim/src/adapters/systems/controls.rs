@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 
 use crate::analysis::campaign::{ControlResult, Report};
 use crate::model::ordering::OrderByKey;
-use crate::model::record::Record;
 use crate::model::scenario::{DrillSpec, Expect, SEEDS_A_SETUP};
 use crate::running::drill::Driver;
 use crate::running::fuzz::{CellPlan, Control, Extent, Harm, Rota};
@@ -86,10 +85,12 @@ impl Controls {
         let requests: Vec<RunRequest> = controls.iter().map(request).collect();
 
         let played = Lookahead::new(pool, stop).batch(requests.into_iter());
-        let result = |(control, (request, record)): (Control, (RunRequest, Result<Record, _>))| {
-            ControlResult::new(control, extent, &request.scenario, record.as_ref().ok())
-        };
-        controls.into_iter().zip(played).map(result).collect()
+
+        let mut results = Vec::new();
+        for (control, (request, record)) in controls.into_iter().zip(played) {
+            results.push(ControlResult::new(control, extent, &request.scenario, record.as_ref().ok()));
+        }
+        results
     }
 }
 

@@ -94,6 +94,11 @@ impl<S: Driver> Drill for Loaded<S> {
         Some(Arc::new(Self::new(self.pool.clone(), fewer)))
     }
 
+    fn renamed(&self, name: &str) -> Option<Arc<dyn Drill>> {
+        let renamed = DrillSpec { name: name.to_owned(), ..DrillSpec::clone(&self.scenario) };
+        Some(Arc::new(Self::new(self.pool.clone(), renamed)))
+    }
+
     fn finding(&self) -> String {
         self.scenario.to_finding("")
     }

@@ -7,7 +7,7 @@ use crate::analysis::backend::{Head, Outcome, Recording, Settings, StepText, Wor
 use crate::model::outcome::Applied;
 use crate::model::record::trail::happening;
 use crate::model::record::{Event, Record};
-use crate::model::scenario::{Breakpoint, DrillSpec, EngineKind, describe};
+use crate::model::scenario::{Breakpoint, DrillSpec, EngineKind, Target, VerbId, describe};
 use crate::model::text::say::{Fact, span};
 use crate::output::terminal::setting;
 
@@ -29,6 +29,11 @@ pub(crate) fn outcome(scenario: &DrillSpec, engine: &str, mut record: Record) ->
     let steps: Vec<StepText> =
         scenario.steps.iter().map(|step| (describe::step(scenario, step), step.span)).collect();
     let ineffective = record.idle.iter().map(|step| steps[*step].clone()).collect();
+    let restarts_any = |step: &&usize| {
+        let action = &scenario.steps[**step].action;
+        action.does(VerbId::Restart) && action.args.targets().any(|target| *target == Target::DOWN)
+    };
+    let idle_restarts = record.idle.iter().filter(restarts_any).map(|step| steps[*step].clone()).collect();
     let is_at_point =
         |step: &usize| Breakpoint::of_step(&scenario.steps[*step]).is_some_and(Breakpoint::names_kind);
     let at_points = (0..steps.len()).filter(is_at_point).collect();
@@ -36,6 +41,7 @@ pub(crate) fn outcome(scenario: &DrillSpec, engine: &str, mut record: Record) ->
         header: header(scenario, record.seed),
         steps,
         ineffective,
+        idle_restarts,
         at_points,
         is_stack: scenario.is_stack(),
         ..Wording::default()

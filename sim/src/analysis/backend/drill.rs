@@ -54,6 +54,11 @@ pub trait Drill: Send + Sync {
         None
     }
 
+    /// The same drill with another name, if its back end can rename it.
+    fn renamed(&self, _name: &str) -> Option<Arc<dyn Drill>> {
+        None
+    }
+
     /// The text of a random drill that is kept. It may refer to the file that it was drawn from.
     fn finding(&self) -> String {
         self.text()

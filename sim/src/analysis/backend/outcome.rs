@@ -51,12 +51,22 @@ pub struct Wording {
     pub(crate) at_points: Vec<usize>,
     /// Whether the file describes services, and not a cluster of equal nodes.
     pub(crate) is_stack: bool,
+    /// Those of `ineffective` that restart whichever hosts are down. A supervisor often does that first.
+    pub(crate) idle_restarts: Vec<StepText>,
     /// What else the back end shows of the run, ready to print.
     pub sections: String,
     /// Whether the back end marks [landmarks](crate::model::record::EventKind::Landmark), so that a long timeline has an outline.
     pub has_landmarks: bool,
     /// Whether the expectations and steps that a violation has cut off are listed, as the built-in cluster's released JSON does.
     pub lists_cut_off: bool,
+}
+
+impl Wording {
+    /// The steps without an effect that a reader may have to correct.
+    pub(crate) fn idle_faults(&self) -> impl Iterator<Item = &str> {
+        let faults = self.ineffective.iter().filter(|step| !self.idle_restarts.contains(step));
+        faults.map(|(text, _)| text.as_str())
+    }
 }
 
 /// What two runs are compared by, beside their records.

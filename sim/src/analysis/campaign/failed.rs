@@ -220,9 +220,10 @@ impl Failed {
         self.failure == other.failure && assertion(self) == assertion(other)
     }
 
-    /// Whether both are [causes](Self::by_cause) of one failure, and so differ only in the faults that they need.
-    pub(crate) fn has_symptom_of(&self, other: &Self) -> bool {
-        self.symptom.is_some() && self.symptom == other.symptom && self.failure == other.failure
+    /// Whether one of these is another [cause](Self::by_cause) of the same failure, and so differs only in the faults that it needs.
+    pub(crate) fn repeats_one_of(&self, others: &[Self]) -> bool {
+        let is_same = |other: &Self| other.symptom == self.symptom && other.failure == self.failure;
+        self.symptom.is_some() && others.iter().any(is_same)
     }
 
     /// Takes over the seeds of another failure of its assertion.

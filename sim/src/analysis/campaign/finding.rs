@@ -94,13 +94,15 @@ impl Draft {
         let (drill, venue) = generator.drill_without(place, seed, left_out);
         let head = drill.head();
 
+        // `run` lists a drill by its name, so that has to lead to its file.
+        let text = drill.renamed(&name).as_ref().unwrap_or(&drill).finding();
         let found = Found {
             seed,
             venue: venue.to_owned(),
             name,
             steps: (whole.steps, head.steps),
             hosts: (whole.hosts.len(), head.hosts.len()),
-            scenario: format!("# Drawn from {origin}.\n{}", drill.finding()),
+            scenario: format!("# Drawn from {origin}.\n{text}"),
             cut_short: true,
             unrecorded: true,
             ..Found::default()

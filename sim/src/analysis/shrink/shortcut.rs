@@ -72,6 +72,10 @@ fn with_each_duration(single: DrillSpec, fires_by: Duration) -> Vec<DrillSpec> {
 ///
 /// `None` if that step depends on an earlier one.
 fn alone(drill: &DrillSpec, firing: &Firing, traces: &Traces) -> Option<(DrillSpec, Duration)> {
+    if matches!(drill.steps[firing.step.0].start, Start::AfterStep(..)) {
+        return None;
+    }
+
     let strike = steps_of_strike(&drill.steps, firing.step);
     let fired_at = firing.at.since(Instant::ZERO);
     let load_before = if needs_replies(drill) { LOAD_FOR_REPLIES } else { LOAD_BEFORE };
@@ -88,7 +92,6 @@ fn alone(drill: &DrillSpec, firing: &Firing, traces: &Traces) -> Option<(DrillSp
     }
 
     let wait = match &mut first.start {
-        _ if matches!(drill.steps[strike.start].start, Start::AfterStep(..)) => return None,
         Start::At(at) => {
             *at = load_before.min(*at);
             Duration::ZERO

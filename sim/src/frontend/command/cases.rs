@@ -381,7 +381,7 @@ impl<'a> CampaignResult<'a> {
         ]);
         details.splice(..0, ShownExchange::facts(&found.exchanges));
         details.splice(..0, found.race.iter().flat_map(ShownRace::facts));
-        details.retain(|(_, value)| !value.is_empty());
+        details.retain(|(label, value)| !value.is_empty() && (*label != "but" || *value != found.invariant));
         details.extend(file.clone().map(|file| ("kept as", file)));
         let message =
             format!("{name} broke in {}: {}", plural(seeds, "seed"), found.headline(&failed.failure));

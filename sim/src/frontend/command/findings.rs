@@ -120,6 +120,8 @@ impl<'a> Findings<'a> {
         budget: &Allowance,
         progress: &mut dyn Write,
     ) -> Result<(), Halt> {
+        let announced: Vec<PathBuf> =
+            self.early.values().map(|name| self.folder.file(name, "toml")).collect();
         for failed in &report.failures {
             self.write_early(report, failed);
         }
@@ -148,6 +150,14 @@ impl<'a> Findings<'a> {
             report.failures[index].found = found;
             report.failures[index].causes = causes;
             report.failures[index].unshrunk = unshrunk;
+        }
+
+        if self.folder.error.is_none() {
+            for path in announced.iter().filter(|path| !path.exists()) {
+                let line =
+                    format!("{} is removed, since a finding below has the same failure", path.display());
+                writeln!(progress, "{}", paint(FAINT, line))?;
+            }
         }
         Ok(())
     }

@@ -23,6 +23,8 @@ pub(super) struct Played {
     /// The verdict that every output shows.
     pub(super) conclusion: Conclusion,
     pub(super) real: Duration,
+    /// The real time with that of the other seeds, if several were played to choose this one.
+    pub(super) real_of_all_seeds: Option<Duration>,
     /// The comparison with a second run, if there was one.
     pub(super) twice: Option<Comparison>,
     /// The command that repeats the run, here and on another machine.
@@ -72,6 +74,7 @@ impl Played {
             outcome,
             conclusion,
             real: Duration::ZERO,
+            real_of_all_seeds: None,
             twice,
             reproduce: String::new(),
             elsewhere: String::new(),

@@ -58,7 +58,7 @@ pub(super) fn run(context: &mut Context<'_>, args: &RunArgs, jobs: usize) -> Res
         format: if let RunFormat::Told(format) = args.format { format } else { Format::Text },
         alone: found.len() == 1 && (!found[0].from_folder || args.paths.is_empty()) || of_one_run.is_some(),
         name_cells: stems.map(|stem| width(&stem.to_string_lossy())).max().unwrap_or(0),
-        summary: Summary::default(),
+        summary: Summary::new(args.verbose),
         cases: Vec::new(),
         played: BTreeMap::new(),
     };
@@ -114,6 +114,7 @@ fn play(args: &RunArgs, context: &mut Context<'_>, case: &Case<'_>, twice: bool)
         context.play(&case, "run", &Play { trace, may_reuse, ..context.how(&case, seed) }, twice)
     };
 
+    let began = crate::running::stop::now();
     let how = context.how(case, seeds.map(|seeds| seeds.from));
     let choice = match (&case.demands.finding, seeds) {
         _ if seed.is_some() => return play(context, seed),
@@ -134,6 +135,7 @@ fn play(args: &RunArgs, context: &mut Context<'_>, case: &Case<'_>, twice: bool)
 
     let mut played = play(context, Some(choice.seed))?;
     played.seeds = choice.played;
+    played.real_of_all_seeds = Some(began.elapsed());
     played.known_before = choice.known_before;
     if played.exit() == Exit::Pass {
         // Only a system that is not deterministic fails a seed and then passes it.
@@ -267,7 +269,7 @@ impl<'b> Teller<'_, 'b> {
                         )?;
                     }
                     // A mistyped name would pass for ever.
-                    for (fault, _) in played.outcome.wording.ineffective.iter().filter(|_| passed) {
+                    for fault in played.outcome.wording.idle_faults().filter(|_| passed) {
                         let seed = all_pass.map_or_else(String::new, |_| {
                             format!(" with seed {}", played.outcome.record.seed)
                         });

@@ -25,7 +25,7 @@ function seedRow() {
   return make("div", { class: "seeds" }, make("div", { class: "row" }, make("b", { style: `width:${share}%`, title: many(played, "seed") }), ticks), make("small", {}, `seed ${from}`), make("small", {}, `${to - 1}`));
 }
 
-function failureCard({ failed, headline, needs }, index) {
+function failureCard({ failed, headline, needs, is_repeated: isRepeated }, index) {
   const { found } = failed;
   const name = make("h3", {}, make("i", { class: "key", style: `background:var(--hue${(index * 3 + 1) % 8})` }), causeOf(failed.failure), make("small", {}, many(failed.seeds.length, "seed")));
   const seeds = failed.seeds.slice(0, 14).join(", ") + (failed.seeds.length > 14 ? " …" : "");
@@ -34,7 +34,9 @@ function failureCard({ failed, headline, needs }, index) {
   const path = `${folder}/${found.name}.toml`;
   const size = ([before, after], thing) => many(before, thing) + (after < before ? ` shrunk to ${after}` : "");
   const guard = report.sabotage ? ` --sabotage ${report.sabotage}` : "";
-  return make("section", { class: "broken", id: `cell-${found.seed}` }, name, statement(headline), exchangeList(found.exchanges), raceTable(found.race), needs ? make("p", {}, `Needs: ${needs}`) : null,
+  const evidence = [statement(headline), exchangeList(found.exchanges), raceTable(found.race)].flat();
+  const folded = make("details", {}, make("summary", {}, "The same failure after other faults"), isRepeated ? evidence : null);
+  return make("section", { class: "broken", id: `cell-${found.seed}` }, name, isRepeated ? folded : evidence, needs ? make("p", {}, `Needs: ${needs}`) : null,
     failed.identity ? make("p", {}, make("small", {}, failed.identity)) : null,
     make("small", {}, `at ${moment(found.at_us)} of seed ${found.seed} · ${size(found.steps, "step")}, ${size(found.hosts, "host")} · ${found.source ? `${found.source} · ` : ""}seeds ${seeds}`),
     files, make("details", {}, make("summary", {}, found.cut_short ? "The drill (shrinking did not finish)" : "The shrunk drill"), make("pre", {}, found.scenario)),

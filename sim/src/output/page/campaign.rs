@@ -5,6 +5,7 @@ use serde_json::json;
 use super::{COMMON, html};
 use crate::analysis::campaign::{Report, Terms};
 use crate::model::record::Conclusion;
+use crate::model::scenario::FaultSet;
 use crate::output::promises::PromiseTable;
 use crate::output::survival::SurvivalTable;
 
@@ -25,12 +26,16 @@ pub(crate) fn page_with_verdict(
     let goals: Vec<_> = terms.goals.iter().copied().chain(of_file).collect();
     let endless = report.seeds.is_endless();
 
+    let causes = report.findings();
     let mut findings = Vec::new();
-    for failed in report.findings() {
+    for (position, failed) in causes.iter().enumerate() {
         let found = failed.found.as_ref();
         let headline = found.map(|found| found.headline(&failed.failure));
-        let needs = found.and_then(|found| found.needs.as_ref()).map(ToString::to_string);
-        findings.push(json!({ "failed": failed, "headline": headline, "needs": needs }));
+        let needs = found.and_then(|found| found.needs.as_ref()).map(FaultSet::explained);
+        let is_repeated = failed.repeats_one_of(&causes[..position]);
+        findings.push(
+            json!({ "failed": failed, "headline": headline, "needs": needs, "is_repeated": is_repeated }),
+        );
     }
 
     let survival = SurvivalTable::new(&report.survival, |kept, _| {

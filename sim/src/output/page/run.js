@@ -188,7 +188,7 @@ function broken() {
   // A check or an assertion has its name in the headline.
   const demand = data.headline.includes(violation.invariant) ? "" : ` (${violation.invariant})`;
   return make("section", { class: "broken" },
-    exchangeList(data.exchanges), statement(data.headline), raceTable(data.race),
+    statement(data.headline), exchangeList(data.exchanges), raceTable(data.race),
     make("small", {}, `Rule ${violation.oracle}${demand}, violated at `, make("button", { click: () => goTo(violation.at_us, end / 8) }, moment(violation.at_us)),
       violation.nodes.length ? `, ${violation.nodes.join(", ")}` : "", violation.source ? ` · ${violation.source}` : ""));
 }

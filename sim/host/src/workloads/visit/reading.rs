@@ -71,7 +71,7 @@ pub(super) fn field_name(path: &str) -> String {
     last.split('[').find(|name| !name.is_empty()).unwrap_or(last).trim_end_matches(']').replace(TAG, "")
 }
 
-/// A path for the reader of a finding. `lines[travel].cents` becomes `lines[].cents of the element with "travel"`.
+/// A path for the reader of a finding. `lines[travel].cents` becomes `the field lines[].cents of the list element with "travel"`.
 pub(super) fn describe_path(path: &str) -> String {
     // A name on a page is no path, and may contain brackets.
     if path.starts_with('"') {
@@ -89,12 +89,15 @@ pub(super) fn describe_path(path: &str) -> String {
         }
     }
 
-    match (field.strip_prefix("[].").unwrap_or(&field), innermost_label) {
-        ("[]", "") => "an element".to_owned(),
-        (field, "") => field.to_owned(),
-        ("[]", label) => format!("the element with {label:?}"),
-        (field, label) => format!("{field} of the element with {label:?}"),
+    let element = match innermost_label {
+        "" if field.starts_with("[]") => "a list element".to_owned(),
+        "" => return field,
+        label => format!("the list element with {label:?}"),
+    };
+    if field == "[]" {
+        return element;
     }
+    format!("the field {} of {element}", field.strip_prefix("[].").unwrap_or(&field))
 }
 
 impl Reading {
@@ -286,11 +289,12 @@ mod tests {
         for (path, described) in [
             ("owner.name", "owner.name"),
             ("tags[]", "tags[]"),
-            ("[]", "an element"),
-            ("[milk]", r#"the element with "milk""#),
-            ("[milk].title", r#"title of the element with "milk""#),
-            ("[milk].lines[travel].cents", r#"lines[].cents of the element with "travel""#),
-            ("notes[milk].tags[]", r#"notes[].tags[] of the element with "milk""#),
+            ("[]", "a list element"),
+            ("[].title", "the field title of a list element"),
+            ("[milk]", r#"the list element with "milk""#),
+            ("[milk].title", r#"the field title of the list element with "milk""#),
+            ("[milk].lines[travel].cents", r#"the field lines[].cents of the list element with "travel""#),
+            ("notes[milk].tags[]", r#"the field notes[].tags[] of the list element with "milk""#),
             (r#""a[b]""#, r#""a[b]""#),
             ("odd[key", "odd[key"),
         ] {

@@ -6,6 +6,9 @@ use super::{Cell, ControlResult, Counts, Doubt, Standing, Survival};
 use crate::model::text::say::{counted, time};
 use crate::running::fuzz::Age;
 
+/// Fewer drills than this may all fail because of their faults, which says nothing about a run without faults.
+const FAILURES_MIN: u64 = 5;
+
 impl Survival {
     /// The drills of all cells. Those that are partly tried count as survived.
     fn sum(&self) -> Counts {
@@ -17,60 +20,63 @@ impl Survival {
 
     /// How far the search has come, and how to read the table.
     pub(crate) fn statistics(&self) -> Vec<String> {
-        let mut caveats = Vec::new();
-        let all = self.sum();
+        let mut notes = Vec::from_iter(self.describe_controls());
 
-        // A check that always fails has noticed nothing.
-        let noticed: Vec<_> =
-            self.controls.iter().filter(|result| result.noticed).map(ControlResult::describe).collect();
-        if !noticed.is_empty() && all.survived > 0 {
-            caveats.push(format!(
-                "Controls: {}. They do not show that duplicates would be noticed.",
-                noticed.join("; ")
-            ));
-        }
-        if self.cells.iter().any(|cell| cell.counts.standing() == Standing::PartlyTried) {
-            caveats.push(format!(
+        if self.partly_tried_cells().next().is_some() {
+            notes.push(format!(
                 "Cells that are partly tried go on with their next points in each further round of {} seeds. \
                  The page of --report and the JSON report name the points.",
                 self.round
             ));
         }
-        let of_races = self
-            .cells
-            .iter()
-            .filter(|cell| cell.has_races && cell.counts.standing() == Standing::PartlyTried);
-        let remaining: usize =
-            of_races.map(|cell| cell.points.unwrap_or_default() - cell.tried_points.len()).sum();
+
+        let cells_of_races = self.partly_tried_cells().filter(|cell| cell.has_races);
+        let untried_points = |cell: &Cell| cell.points.unwrap_or_default() - cell.tried_points.len();
+        let remaining: usize = cells_of_races.map(untried_points).sum();
         if remaining > 0 {
-            caveats.push(format!("Pairs of requests that remain to be raced: {remaining}."));
+            notes.push(format!("Pairs of requests that remain to be raced: {remaining}."));
         }
-        if self.pairs > 0 {
-            let tried = self.tried_pairs.len();
-            let rest = if tried < self.pairs {
-                " Likely pairs come most often, and further seeds try others."
-            } else {
-                ""
-            };
-            caveats.push(format!("Pairs of faults: {tried} of {} were tried.{rest}", self.pairs));
+
+        notes.extend(self.describe_pairs());
+        notes.extend(self.age.iter().filter(|age| !is_cut_short(age)).map(describe_age));
+
+        if self.cells.iter().any(has_asterisk) {
+            let note = "In cells with an asterisk, a service exited by itself, and had to be started again.";
+            notes.push(note.to_owned());
         }
-        caveats.extend(self.age.iter().filter(|age| !is_cut_short(age)).map(describe_age));
-        if self.cells.iter().any(|cell| {
-            matches!(cell.counts.standing(), Standing::Survived | Standing::PartlyTried)
-                && cell.counts.with_exit > 0
-        }) {
-            caveats.push(
-                "In cells with an asterisk, a service exited by itself, and had to be started again."
-                    .to_owned(),
-            );
+        notes
+    }
+
+    fn partly_tried_cells(&self) -> impl Iterator<Item = &Cell> {
+        self.cells.iter().filter(|cell| cell.counts.standing() == Standing::PartlyTried)
+    }
+
+    fn describe_controls(&self) -> Option<String> {
+        let noticed = self.controls.iter().filter(|result| result.noticed);
+        let noticed: Vec<String> = noticed.map(ControlResult::describe).collect();
+
+        // A check that always fails has noticed nothing.
+        if noticed.is_empty() || self.sum().survived == 0 {
+            return None;
         }
-        caveats
+        Some(format!("Controls: {}. They do not show that duplicates would be noticed.", noticed.join("; ")))
+    }
+
+    fn describe_pairs(&self) -> Option<String> {
+        if self.pairs == 0 {
+            return None;
+        }
+
+        let tried = self.tried_pairs.len();
+        let mut text = format!("Pairs of faults: {tried} of {} were tried.", self.pairs);
+        if tried < self.pairs {
+            text += " Likely pairs come most often, and further seeds try others.";
+        }
+        Some(text)
     }
 
     /// What limits the meaning of the whole table, and can be changed in the file.
     pub(crate) fn limits(&self) -> Vec<String> {
-        const FAILURES_MIN: u64 = 5;
-
         let all = self.sum();
         let mut caveats = Vec::from_iter(self.age.iter().filter(|age| is_cut_short(age)).map(describe_age));
         if !self.disposable.is_empty() {
@@ -96,6 +102,11 @@ impl Survival {
         }
         caveats
     }
+}
+
+fn has_asterisk(cell: &Cell) -> bool {
+    let has_passed = matches!(cell.counts.standing(), Standing::Survived | Standing::PartlyTried);
+    has_passed && cell.counts.with_exit > 0
 }
 
 const fn is_cut_short(age: &Age) -> bool {

@@ -75,7 +75,7 @@ impl Display for Page<'_> {
 
         writeln!(f, "{}", paint(STRONG, format!("fuzz {}", report.profile).trim_end()))?;
         for (position, failed) in findings.iter().enumerate() {
-            let is_repeated = !is_verbose && findings[..position].iter().any(|it| it.has_symptom_of(failed));
+            let is_repeated = !is_verbose && failed.repeats_one_of(&findings[..position]);
             match failed.found.as_ref().filter(|_| is_repeated) {
                 Some(found) => self.further_cause(f, failed, found)?,
                 None => self.failed(f, failed)?,
@@ -279,15 +279,32 @@ impl Page<'_> {
     /// A finding that differs from an earlier one only in its faults. It is often the same bug, so its evidence is left to its story.
     fn further_cause(&self, f: &mut fmt::Formatter<'_>, failed: &Failed, found: &Found) -> fmt::Result {
         let needs = found.needs.as_ref().map(FaultSet::explained).unwrap_or_default();
-        let which = format!("{} {}", noun(failed.seeds.len(), "seed"), failed_seeds(failed));
-        let headline = format!("The same failure after {needs}, in {which}");
-        writeln!(f, "\n  {} {}", paint(BAD, "✗"), hanging(&headline, 4, self.cells))?;
+        let headline = format!("✗ The same failure after {needs}");
+        writeln!(f, "\n  {}", paint(BAD, hanging(&headline, 4, self.cells)))?;
+        writeln!(
+            f,
+            "    {}{}",
+            paint(FAINT, "seeds     "),
+            hanging(&failed_seeds(failed), INDENT, self.cells)
+        )?;
+        if found.cut_short || found.unstable || found.changed_files.is_some() {
+            writeln!(
+                f,
+                "    {}{}",
+                paint(FAINT, "drill     "),
+                hanging(&shrunk(found, None), INDENT, self.cells)
+            )?;
+        }
         writeln!(f, "    {}{}", paint(FAINT, "identity  "), failed.identity)?;
 
-        match self.result.lost.and_then(|_| self.result.path(found, "toml")) {
-            Some(drill) => writeln!(f, "    {} explain {}{}", name(), quoted(&drill), self.flags(found)),
-            None => self.again(f, failed),
+        let Some(drill) = self.result.lost.and_then(|_| self.result.path(found, "toml")) else {
+            return self.again(f, failed);
+        };
+        let arguments = format!("{}{}", quoted(&drill), self.flags(found));
+        if found.cut_short {
+            writeln!(f, "    {} shrink {arguments}", name())?;
         }
+        writeln!(f, "    {} explain {arguments}", name())
     }
 
     /// The flags that make a command play a finding as the campaign did.
@@ -493,6 +510,15 @@ fn seeds(report: &Report) -> String {
     } else if !report.complete && !report.seeds.is_endless() {
         text.push_str(", stopped before the end");
     }
+    // Otherwise, the seed of a finding may seem to lie beyond those that were played.
+    let first_unplayed = from.saturating_add(report.totals.seeds);
+    let mut failed_seeds = report.failures.iter().flat_map(|failed| &failed.seeds);
+    if report.shards.iter().all(|shard| shard.of == 1)
+        && report.survival.round > 0
+        && failed_seeds.any(|seed| *seed >= first_unplayed)
+    {
+        text.push_str(", played in another order");
+    }
     text
 }
 
@@ -544,7 +570,8 @@ fn goals(CampaignResult { report, terms, .. }: &CampaignResult<'_>) -> &'static 
 fn failed_seeds(failed: &Failed) -> String {
     match failed.causes.first().filter(|group| !group.likely.is_empty()) {
         Some(group) => {
-            format!("{}; probably also {}", first_and_more(&group.seeds), first_and_more(&group.likely))
+            let analysed = first_and_more(&group.seeds);
+            format!("{analysed}; with these faults too, but not analysed: {}", first_and_more(&group.likely))
         }
         None => first_and_more(&failed.seeds),
     }

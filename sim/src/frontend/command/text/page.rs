@@ -280,7 +280,7 @@ impl Display for Line<'_> {
         let events = count(outcome.record.stats.events);
         facts.push_str(&format!(
             "  {seed:<11}  {recovered:<18}  {events:>9} events  {:>8}",
-            span(played.real)
+            span(played.real_of_all_seeds.unwrap_or(played.real))
         ));
 
         write!(f, "  {} {}", paint(style, mark), padded(&played.head.name, name_cells))?;
@@ -312,20 +312,29 @@ pub(in crate::frontend::command) struct Summary {
     pub(in crate::frontend::command) real: Duration,
     basis: Tally,
     systems: BTreeSet<&'static str>,
+    /// Whether what held is only counted, as it is for a single stack.
+    is_brief: bool,
 }
 
 impl Summary {
+    pub(in crate::frontend::command) fn new(is_verbose: bool) -> Self {
+        Self { is_brief: !is_verbose, ..Self::default() }
+    }
+
     pub(in crate::frontend::command) fn add(&mut self, played: &Played) {
         *(if played.conclusion.is_success() { &mut self.passed } else { &mut self.failed }) += 1;
         self.simulated += Duration::from_micros(played.outcome.record.end.as_micros());
         self.systems.insert(say::system(played.backend));
+        self.is_brief &= played.outcome.wording.is_stack;
         self.basis.add(&played.outcome.record.basis);
     }
 }
 
 impl Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut facts = self.basis.facts((self.passed + self.failed) as u64);
+        let runs = (self.passed + self.failed) as u64;
+        let mut facts =
+            if self.is_brief { self.basis.brief_facts(runs, false, &[]) } else { self.basis.facts(runs) };
         facts.extend(self.systems.iter().map(|system| ("system", (*system).to_owned())));
         write_facts(f, facts, crate::output::terminal::cells())?;
         let mut parts = vec![format!("{} passed", self.passed)];

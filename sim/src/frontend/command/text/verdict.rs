@@ -128,7 +128,7 @@ fn recovery(taken: u64, bound: u64) -> String {
 /// Writes what the drill itself did not achieve: steps that never fired, faults without effect.
 pub(super) fn remarks(f: &mut fmt::Formatter<'_>, outcome: &Outcome, cells: usize) -> fmt::Result {
     let unfired = outcome.unfired();
-    if unfired.is_empty() && outcome.wording.ineffective.is_empty() {
+    if unfired.is_empty() && outcome.wording.idle_faults().next().is_none() {
         return Ok(());
     }
     writeln!(f)?;
@@ -147,7 +147,7 @@ pub(super) fn remarks(f: &mut fmt::Formatter<'_>, outcome: &Outcome, cells: usiz
             moment(outcome.record.end.as_micros())
         )?;
     }
-    for (fault, _) in &outcome.wording.ineffective {
+    for fault in outcome.wording.idle_faults() {
         let text = hanging(&format!("had no effect: {fault}"), 4, cells);
         writeln!(f, "  {} {text}", paint(FAINT, "!"))?;
     }
@@ -278,7 +278,8 @@ fn broken(
     if violation.liveness && !has_own_limit && violation.at_us >= limit_us && limit_us > 0 {
         when.push_str(&format!(": did not recover within {}", span(Duration::from_micros(limit_us))));
     }
-    lines.push(("when", when));
+    // A check at the end of a drill may find what a fault has broken minutes earlier.
+    lines.push(if evidence == Evidence::All { ("when", when) } else { ("noticed", format!("at {when}")) });
     if evidence == Evidence::All {
         lines.push(("nodes", violation.nodes.join(", ")));
     }
