@@ -22,7 +22,10 @@ def query(name: str, *statements: list[Any], is_write: bool = False) -> Rows:
     def attempt() -> Rows:
         store = HTTPConnection("store", 7000, timeout=1)
         store.request("POST", f"/{name}", json.dumps(statements), headers)
-        rows: Rows = json.load(store.getresponse())
+        response = store.getresponse()
+        if response.status != 200:
+            raise HTTPException(f"the store answers with status {response.status}")
+        rows: Rows = json.load(response)
         return rows
 
     try:

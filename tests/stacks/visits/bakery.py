@@ -29,7 +29,10 @@ def attempt(statements, request_id=None):
     try:
         path = "/read" if statements[0][0].startswith("SELECT") else "/write"
         store.request("POST", path, json.dumps(statements), {"Request-Id": request_id} if request_id else {})
-        return json.load(store.getresponse())
+        response = store.getresponse()
+        if response.status != 200:
+            raise HTTPException(f"status {response.status}")
+        return json.load(response)
     except STORE_ERRORS:
         free_connections -= "leak" in BUGS
         raise
@@ -75,7 +78,9 @@ def add_credit(customer, amount, key):
 def order(customer, label, loaves):
     lock = "all" if "lock-all" in BUGS else str(customer)
     until = time.time() + (1e9 if BUGS & {"lock-all", "lock-customer"} else 3)
-    take = "INSERT INTO locks VALUES (?1, ?2) ON CONFLICT DO UPDATE SET until = ?2 WHERE until < ?3 RETURNING name"
+    # A lock that would outlast a new one was taken while the clock was ahead.
+    is_stale = "until NOT BETWEEN ?3 AND ?2"
+    take = f"INSERT INTO locks VALUES (?1, ?2) ON CONFLICT DO UPDATE SET until = ?2 WHERE {is_stale} RETURNING name"
     if not run([take, lock, until, time.time()]):
         return 409, {"error": "another order is in progress"}
 
