@@ -298,3 +298,17 @@ fn the_workflow_of_turmoil_tests_is_red_until_the_fix() {
     repository.replace("tests/shop/main.rs", "shop(false)", "shop(true)");
     repository.job("schedule", &[]);
 }
+
+#[tier::needs(git)]
+#[test]
+fn the_tests_take_firedrill_from_where_the_library_does() {
+    let repository = Repository::new("one-source");
+    repository.add_package("firedrill-turmoil = { path = '../elsewhere', optional = true }\n");
+    repository.write("tests/shop.rs", "");
+
+    repository.sh("firedrill init --turmoil shop");
+
+    let manifest: toml::Table = fs::read_to_string(repository.0.join("Cargo.toml")).unwrap().parse().unwrap();
+    let for_tests = &manifest["dev-dependencies"]["firedrill-turmoil"];
+    assert_eq!(for_tests.as_table(), Some(&toml::toml! { path = "../elsewhere" }));
+}

@@ -224,6 +224,15 @@ impl Package {
             return Ok(());
         }
 
+        // Cargo refuses two sources for one package, and an optional dependency is not there for the tests.
+        if usage == Usage::Tests
+            && let Some(production) = self.manifest.dependencies.get(name)
+        {
+            self.text += &format!("\n[{table}.{name}]\n{}", source_of(production));
+            self.added.push(name.to_owned());
+            return Ok(());
+        }
+
         let (key, from) = match source {
             Source::Git(git) => ("git", git.url.clone()),
             Source::Checkout(root) => ("path", root.join(folder).display().to_string()),
@@ -253,4 +262,15 @@ impl Package {
         }
         Ok(self)
     }
+}
+
+/// The lines of a dependency that say where it comes from.
+fn source_of(dependency: &Value) -> String {
+    const KEYS: [&str; 8] = ["version", "registry", "path", "git", "branch", "tag", "rev", "workspace"];
+
+    if dependency.is_str() {
+        return format!("version = {dependency}\n");
+    }
+    let line = |key: &str| Some(format!("{key} = {}\n", dependency.get(key)?));
+    KEYS.into_iter().filter_map(line).collect()
 }
