@@ -139,7 +139,7 @@ fn the_drills_that_a_campaign_has_saved_are_listed_by_their_files() {
 
     let out = said(&stack, "run findings", 1);
     assert!(out.contains("✗ app-clock-back-") && !out.contains("✗ seed-"), "{out}");
-    assert!(out.contains("built-in invariants") && !out.contains("no_panic"), "{out}");
+    assert!(out.contains("invariants, and these checks: sound") && !out.contains("no_panic"), "{out}");
 }
 
 #[test]

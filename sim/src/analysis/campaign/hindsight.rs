@@ -83,3 +83,40 @@ impl Hindsight {
         self.by_identity.get(identity).is_some_and(|seen| seen.is_expected_in(cell))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::analysis::campaign::tested::Attempt;
+    use crate::model::outcome::Failure;
+
+    fn stuck_in(cell: usize) -> Tested {
+        Tested {
+            failure: Some(Failure::Invariant("ready".to_owned())),
+            identity: "ready on app".to_owned(),
+            is_stuck: true,
+            attempt: Some(Attempt { cell, needed_cell: Some(cell), ..Attempt::default() }),
+            ..Tested::default()
+        }
+    }
+
+    #[test]
+    fn a_wait_is_short_only_for_a_familiar_failure_in_a_cell_that_has_had_it() {
+        let mut hindsight = Hindsight::default();
+        let short_waits = |hindsight: &Hindsight| {
+            [Some(0), Some(1), None].map(|cell| hindsight.is_stuck_as_before(cell, "ready on app"))
+        };
+
+        for _ in 0..CONFIRMATIONS {
+            assert_eq!(short_waits(&hindsight), [false, false, false]);
+            hindsight.learn(&stuck_in(0));
+        }
+        assert_eq!(short_waits(&hindsight), [true, false, true]);
+        assert!(!hindsight.is_stuck_as_before(Some(0), "ready on db"));
+
+        let version = hindsight.version();
+        hindsight.learn(&stuck_in(1));
+        assert_eq!(short_waits(&hindsight), [true, true, true]);
+        assert_ne!(hindsight.version(), version);
+    }
+}

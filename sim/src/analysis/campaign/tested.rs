@@ -87,6 +87,7 @@ pub struct Tested {
 
 /// A drill's attempt at one cell of the table of situations.
 #[derive(Debug, Clone)]
+#[cfg_attr(test, derive(Default))]
 pub(crate) struct Attempt {
     /// The index of the cell.
     pub(crate) cell: usize,

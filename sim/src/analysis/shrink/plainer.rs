@@ -43,8 +43,8 @@ pub(super) fn tree(
 ) -> Tree<DrillSpec> {
     let words = words.clone();
     let mut verbs = words.verbs.clone();
-    // For a program, a power loss is no milder than `stop`: it has bugs of its own.
-    verbs.retain(|verb| verb.id() != VerbId::Kill || !words.capabilities.programs);
+    // A power loss is no milder than `stop`: it has bugs of its own, and the finding would not have the faults that it is said to need.
+    verbs.retain(|verb| verb.id() != VerbId::Kill);
     let names = |scenario: &DrillSpec| -> Vec<String> {
         scenario.hosts.iter().map(|host| host.name.clone()).collect()
     };

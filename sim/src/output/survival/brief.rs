@@ -42,7 +42,7 @@ impl SurvivalTable {
         } else {
             for (column, service) in self.services.iter().enumerate() {
                 let label = if column == 0 { "situations" } else { "" };
-                labelled(f, label, &format!("{service}: {}", count_standings(entries_of(column))), cells)?;
+                labelled(f, label, &format!("on {service}: {}", count_standings(entries_of(column))), cells)?;
             }
         }
 

@@ -139,9 +139,10 @@ impl Page<'_> {
             line("sabotage", &format!("the guard {guard} is off"))?;
         }
         match report.basis.idle_runs() {
-            idle @ 1.. if !is_verbose => {
-                line("played", &format!("{}; the faults of {} met no work", played(result), count(idle)))?
-            }
+            idle @ 1.. if !is_verbose => line(
+                "played",
+                &format!("{}; in {} of them, no fault met any work", played(result), count(idle)),
+            )?,
             _ => line("played", &played(result))?,
         }
         if report.storage.skipped > 0 {
@@ -417,7 +418,7 @@ impl Page<'_> {
                 };
                 let judged = report.survival.judged();
                 let mut cells = judged.map_or_else(String::new, |(judged, all)| {
-                    format!("; {judged} of {all} situations judged")
+                    format!("; {judged} of {all} possible situations judged")
                 });
                 if let partly @ 1.. = report.survival.partly_tried() {
                     cells += &format!(", {partly} of them partly tried");

@@ -302,7 +302,9 @@ fn failure(page: &mut Lines<'_, '_>, outcome: &Outcome) -> fmt::Result {
         page.line("invariant", violation.invariant)?;
         page.line("when", &format!("{} ({} µs)", moment(violation.at_us), violation.at_us))?;
         page.line("fact", &violation.fact)?;
-        page.line("but", &violation.contradiction)?;
+        if violation.contradiction != violation.invariant {
+            page.line("but", &violation.contradiction)?;
+        }
     }
     for missed in outcome.missed() {
         page.line("expected", &missed.text)?;

@@ -111,11 +111,11 @@ fn held(invariants: usize, properties: &Properties, acknowledged: u64) -> Option
         return None;
     }
 
-    let mut text = counted(invariants, "built-in invariant");
+    let mut text = counted(invariants, "invariant");
     let checks: Vec<&str> = properties.reached().collect();
     match checks.len() {
         0 => {}
-        1..=CHECKS_NAMED_MAX => text += &format!(", and: {}", checks.join("; ")),
+        1..=CHECKS_NAMED_MAX => text += &format!(", and these checks: {}", checks.join("; ")),
         many => text += &format!(" and {}", counted(many, "check")),
     }
     if acknowledged > 0 {
