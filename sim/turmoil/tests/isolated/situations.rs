@@ -57,7 +57,7 @@ fn the_options_of_a_test_rule_situations_out() {
 fn a_campaign_that_fails_prints_only_the_totals_of_its_table() {
     let message = failure(|| expects_order().scenario(NET).faults(&["link"]).fuzz(0..11));
     assert!(
-        message.contains("situations server: ") && !message.contains("What the system survived"),
+        message.contains("situations on server: ") && !message.contains("What the system survived"),
         "{message}"
     );
 }
