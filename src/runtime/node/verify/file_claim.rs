@@ -3,7 +3,7 @@
 //! No two nodes share a file, so a peer that serves the same ledger has a copy. This is a fact of its own, because a
 //! [claim](super::claim) tells every release that the ledger has moved to PostgreSQL.
 //!
-//! Invariant: a node claims the ledger only once it has served it. So a node that starts on a copy stops nobody but itself.
+//! Invariant: a node claims the ledger only once it has served it. So a node that hears of the original at its start stops only itself.
 //!
 //! Spec: docs/cluster/recovery.md, A copy of the ledger.
 

@@ -335,6 +335,12 @@ impl Display for Summary {
         let runs = (self.passed + self.failed) as u64;
         let mut facts =
             if self.is_brief { self.basis.brief_facts(runs, false, &[]) } else { self.basis.facts(runs) };
+        // The brief facts leave it to their caller to count these.
+        if self.is_brief
+            && let idle @ 1.. = self.basis.idle_runs()
+        {
+            facts.push(("warning", format!("in {} of these drills, no fault met any work", count(idle))));
+        }
         facts.extend(self.systems.iter().map(|system| ("system", (*system).to_owned())));
         write_facts(f, facts, crate::output::terminal::cells())?;
         let mut parts = vec![format!("{} passed", self.passed)];
