@@ -270,7 +270,9 @@ fn ctrl_c_ends_a_campaign_with_what_it_has_found() {
     let line = format!("fuzz FOLDER/drill.toml --seeds 0..{} --keep FOLDER/found --jobs 1", u64::MAX);
     let mut process = folder.process(&line);
     let mut err = BufReader::new(process.stderr.take().expect("it is piped")).lines();
-    let failed = err.find(|line| line.as_ref().is_ok_and(|line| line.contains("fails: no_panic")));
+    let failed = err.find(|line| {
+        line.as_ref().is_ok_and(|line| line.contains(" fails: ") && line.contains("ten writes"))
+    });
     assert!(failed.is_some(), "the first failure is reported at once");
     let interrupt = format!("kill -INT {}", process.id());
     assert!(Command::new("sh").args(["-c", &interrupt]).status().is_ok_and(|status| status.success()));

@@ -94,6 +94,18 @@ fn an_acknowledged_write_that_a_power_loss_takes_back_is_found_and_shrunk_to_a_f
 }
 
 #[test]
+fn a_graceful_stop_is_not_shrunk_to_a_power_loss() {
+    let text = "name = \"deploy\"\ntime_limit = \"6s\"\nnodes.count = 1\nconfig.defect = \"falls_silent\"\n\
+                [[step]]\nat = \"1s\"\nstop = \"a\"\n[[step]]\nat = \"2s\"\nrestart = \"a\"\n";
+    let scenario = read(text).unwrap_or_else(|report| panic!("{report}"));
+    let failure = play(&scenario).failure().expect("the server falls silent after any restart");
+
+    let shrunk = shrink_drill(&Store, &scenario, &failure, Options::default(), ShrinkLimits::default());
+    let text = shrunk.unwrap().expect("it fails").scenario.to_toml("Shrunk.");
+    assert!(text.contains("stop = ") && !text.contains("kill = "), "{text}");
+}
+
+#[test]
 fn two_runs_that_differ_are_reported_with_the_first_difference() {
     let found = run_drill_twice(&Store, &drill("shares_state"), Options::default()).unwrap();
     let Err(Parting { at, happened, .. }) = found else { panic!("the runs differ") };

@@ -51,7 +51,7 @@ fn a_finding_comes_first_with_its_story_and_replaces_no_file_of_the_user() {
     assert_eq!(code, 1, "{out}");
     assert!(out.lines().nth(2).unwrap().contains("✗ Check \"acknowledged writes last\" failed"), "{out}");
     assert_eq!(out.matches("failed: visit finds").count(), 1, "{out}");
-    assert!(progress.find(" fails: check").expect(&progress) < progress.find("shrinking").unwrap());
+    assert!(progress.find(" fails: Check").expect(&progress) < progress.find("shrinking").unwrap());
     assert!(!progress.contains(CONTROLS) && !progress.contains(DETERMINISM), "{progress}");
 
     let path = out.lines().find_map(|line| line.trim().strip_prefix("story")).expect(&out).trim();
@@ -148,4 +148,21 @@ fn a_restart_that_finds_no_host_down_is_no_fault_without_effect() {
     let out = said(&Stack::new(&format!("{steps}\n[service.app]\n{IDLE}")), "run stack.toml", 0);
 
     assert!(out.contains("had no effect: reset app") && !out.contains("had no effect: restart"), "{out}");
+}
+
+#[test]
+fn a_step_that_waits_for_a_call_is_described_as_a_sentence() {
+    let steps = "step = [
+        { when = { call = 'answer', port = 80, on = 'app', from = '1s' }, after = '5ms', pause = 'there', for = '1s' },
+        { when = { call = 'sync', file = 'wal', nth = 2, from = '1s' }, kill = 'there' },
+    ]";
+    let out = said(&Stack::new(&format!("{steps}\n[service.app]\n{IDLE}")), "run stack.toml", 1);
+
+    assert_in_order(
+        &out,
+        &[
+            "pause that host, 5 ms after app answers on port 80 (counting from 1 s)",
+            "kill that host, when a host syncs wal (occurrence 2, counting from 1 s)",
+        ],
+    );
 }

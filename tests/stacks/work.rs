@@ -65,3 +65,17 @@ fn a_finding_keeps_served_work_and_is_stale_without_any() {
     // The findings of earlier releases have recorded no work.
     stack.with(&file, finding).json(&run, 0);
 }
+
+#[test]
+fn the_summary_of_several_findings_counts_those_with_seeds_that_met_no_work() {
+    // The client sends one datagram, and the jitter moves the restart to either side of it.
+    let finding = "stack = 'stack.toml'\ntime_limit = '3s'\nstep = [{ at = '1s', restart = 'db' }]
+finding = { meets_work = true, seeds = 8, jitter = '900ms' }";
+    let stack = Stack::new(&format!("service.db.{IDLE}\nclient.user.program = 'bash user'"))
+        .with("user", "sleep 1; echo >/dev/udp/db/9")
+        .with("a.toml", finding)
+        .with("b.toml", finding);
+
+    let (code, out, _) = stack.call("run a.toml b.toml");
+    assert!(code == 0 && out.contains("in 2 of these drills, some seeds had no fault"), "{out}");
+}

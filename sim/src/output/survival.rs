@@ -1,5 +1,6 @@
 //! The table of services against situations, laid out once for the terminal, the job summary and the page.
 
+use std::collections::BTreeSet;
 use std::fmt;
 
 use serde::Serialize;
@@ -7,7 +8,7 @@ use serde::Serialize;
 use super::results::markdown_cell;
 use super::terminal::style::{BAD, FAINT, GOOD, STRONG, paint};
 use super::terminal::wrap::{hanging, padded, width};
-use crate::analysis::campaign::{Counts, KeptDrill, Standing, Survival};
+use crate::analysis::campaign::{Counts, KeptDrill, Report, Standing, Survival};
 use crate::model::text::say::{Fact, counted, general};
 use crate::running::fuzz::describe_situation;
 
@@ -148,9 +149,10 @@ impl Entry {
 impl SurvivalTable {
     /// `command` gives the command line that plays a failing drill, by its file or its seed. `None` if the campaign has no table.
     pub(crate) fn new(
-        survival: &Survival,
+        report: &Report,
         command: impl Fn(Option<&KeptDrill>, u64) -> Option<String>,
     ) -> Option<Self> {
+        let survival = &report.survival;
         if survival.is_empty() {
             return None;
         }
@@ -206,7 +208,12 @@ impl SurvivalTable {
             notes.push(format!("{}: {cells}: {why}.", if is_played { "Not judged" } else { "Not tried" }));
             limits.push((if is_played { "not judged" } else { "not tried" }, format!("{cells}: {why}")));
         }
-        limits.extend(survival.limits().into_iter().map(|limit| ("note", limit)));
+
+        let mut caveats = survival.limits();
+        let needs = report.findings().into_iter().filter_map(|failed| failed.found?.needs);
+        caveats
+            .extend(needs.collect::<BTreeSet<_>>().iter().filter_map(|needs| survival.contradiction(needs)));
+        limits.extend(caveats.iter().map(|caveat| ("note", caveat.clone())));
 
         let has_costs = survival.cells.iter().any(|cell| cell.counts.resumed_after_us.is_some());
         let legend = has_costs.then(|| LEGEND.to_owned());
@@ -216,12 +223,7 @@ impl SurvivalTable {
             rows,
             mixed: Entry::of(survival.mixed, None),
             failures,
-            notes: legend
-                .into_iter()
-                .chain(notes)
-                .chain(survival.statistics())
-                .chain(survival.limits())
-                .collect(),
+            notes: legend.into_iter().chain(notes).chain(survival.statistics()).chain(caveats).collect(),
             limits,
         })
     }

@@ -299,7 +299,7 @@ fn passing_run<S: Driver>(
         .map(|offset| scenario.neighbour(seed, offset));
     let seeds = seeds.map(|other| (format!("with seed {}", other.seed), other));
     let fewer = (0..steps).rev().take(STEPS_TRIED).filter(|_| steps > 1).map(|step| {
-        let without = format!("without {}", describe::step(scenario, &scenario.steps[step]));
+        let without = format!("without the step \"{}\"", describe::step(scenario, &scenario.steps[step]));
         (without, without_steps(scenario, |kept| kept != step).with_seed(seed))
     });
     let none = (steps > 0).then(|| {

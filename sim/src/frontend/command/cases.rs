@@ -138,7 +138,7 @@ impl<'a> CampaignResult<'a> {
     }
 
     pub(super) fn survival(&self) -> Option<SurvivalTable> {
-        SurvivalTable::new(&self.report.survival, |kept, seed| self.command_of_example(kept, seed))
+        SurvivalTable::new(self.report, |kept, seed| self.command_of_example(kept, seed))
     }
 
     fn series(&self) -> String {
@@ -369,19 +369,21 @@ impl<'a> CampaignResult<'a> {
             shrunk += &format!(", {} to {}", plural(found.hosts.0, "host"), found.hosts.1);
         }
 
+        let adds_something = found.contradiction != found.invariant;
+        let contradiction = if adds_something { found.contradiction.clone() } else { String::new() };
         details.extend([
             ("invariant", found.invariant.clone()),
             ("source", found.source.clone()),
             ("when", moment(found.at_us)),
             ("fact", found.fact.clone()),
-            ("but", found.contradiction.clone()),
+            ("but", contradiction),
             ("needs", found.needs.as_ref().map(ToString::to_string).unwrap_or_default()),
             ("ran on", if self.has_venues() { self.venue(&found.venue).0.to_owned() } else { String::new() }),
             ("shrunk", shrunk),
         ]);
         details.splice(..0, ShownExchange::facts(&found.exchanges));
         details.splice(..0, found.race.iter().flat_map(ShownRace::facts));
-        details.retain(|(label, value)| !value.is_empty() && (*label != "but" || *value != found.invariant));
+        details.retain(|(_, value)| !value.is_empty());
         details.extend(file.clone().map(|file| ("kept as", file)));
         let message =
             format!("{name} broke in {}: {}", plural(seeds, "seed"), found.headline(&failed.failure));

@@ -26,6 +26,7 @@ use crate::model::record::identity;
 use crate::model::scenario::stack::SETUP;
 use crate::model::scenario::{KnownFailure, USUAL_SEEDS};
 use crate::model::seeds::{Seeds, Shard};
+use crate::model::text::say::shortened;
 use crate::output::terminal::style::{BAD, FAINT, paint};
 use crate::running::progress;
 use crate::running::stop::{Allowance, now, wall_now};
@@ -300,6 +301,9 @@ fn has_hung(report: &Report) -> bool {
     report.failures.iter().any(|failed| !failed.hung.is_empty())
 }
 
+/// A failure is announced on about two lines of a terminal. The report has the rest.
+const ANNOUNCED_CHARS_MAX: usize = 180;
+
 /// Plays the seeds, and shows how it goes.
 fn play(
     context: &mut Context<'_>,
@@ -328,12 +332,9 @@ fn play(
 
             if !quiet || is_live {
                 let file = path.map(|path| format!(" ({})", path.display())).unwrap_or_default();
-                let line = format!(
-                    "  {} seed {} fails: {}{file}",
-                    paint(BAD, "✗"),
-                    failed.seeds[0],
-                    failed.identity
-                );
+                let headline = failed.first_facts.as_ref().map(|facts| facts.headline(&failed.failure));
+                let what = shortened(headline.as_deref().unwrap_or(&failed.identity), ANNOUNCED_CHARS_MAX);
+                let line = format!("  {} seed {} fails: {what}{file}", paint(BAD, "✗"), failed.seeds[0]);
                 meter.say(&line, progress);
             }
         }

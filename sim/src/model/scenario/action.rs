@@ -70,9 +70,14 @@ impl Action {
 
     /// As a story says it: `partition [a] [b, c]`.
     pub fn say<'n>(&self, name: impl Fn(HostIx) -> &'n str) -> String {
+        self.say_with(name, |symbol| symbol)
+    }
+
+    /// The same, with other words for the symbols among its targets.
+    pub(super) fn say_with<'n>(&self, name: impl Fn(HostIx) -> &'n str, words: fn(&str) -> &str) -> String {
         let target = |target: &Target| match target {
             Target::Hosts(hosts) => say::names(hosts.iter().map(|host| name(*host))),
-            Target::Symbol(symbol) => symbol.to_string(),
+            Target::Symbol(symbol) => words(symbol).to_owned(),
         };
         let value = |key: &str| {
             Some(match self.args.0.get(key)? {

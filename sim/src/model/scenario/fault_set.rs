@@ -71,6 +71,11 @@ impl FaultSet {
         if meanings.is_empty() { self.to_string() } else { format!("{self} ({})", meanings.join("; ")) }
     }
 
+    /// Whether it has no fault other than this verb on this service.
+    pub(crate) fn is_only(&self, verb: VerbId, service: &str) -> bool {
+        self.0.len() == 1 && self.covers(&FaultClass::new(verb.name(), service))
+    }
+
     /// Only its procedures.
     pub(crate) fn procedures(&self) -> Self {
         Self(self.0.iter().filter(|class| class.verb == PROCEDURE).cloned().collect())

@@ -38,9 +38,8 @@ pub(crate) fn page_with_verdict(
         );
     }
 
-    let survival = SurvivalTable::new(&report.survival, |kept, _| {
-        Some(format!("{program} run {folder}/{}.toml", kept?.name))
-    });
+    let survival =
+        SurvivalTable::new(report, |kept, _| Some(format!("{program} run {folder}/{}.toml", kept?.name)));
     let promises = PromiseTable::new(&report.promises);
     let data = json!({ "report": report, "survival": survival, "promises": promises, "findings": findings, "endless": endless, "goals": goals, "folder": folder, "conclusion": conclusion, "held": report.basis.held(), "system": crate::model::text::say::system(&report.backend), "caveats": report.caveats(), "program": program });
     html(format!("fuzz {}", report.profile).trim_end(), &data, &[COMMON, include_str!("campaign.js")])

@@ -72,7 +72,7 @@ pub(crate) use self::possible::possible_faults;
 pub(crate) use self::recovery::Recovery;
 pub(crate) use self::rota::{CellPlan, Rota};
 pub(crate) use self::settings::clients;
-pub(crate) use self::situations::{POWER_LOSS, describe_situation};
+pub(crate) use self::situations::{POWER_LOSS, describe_situation, main_verb_of_situation};
 pub(crate) use self::spare::spare;
 pub(crate) use self::stack::fit_to_stack;
 pub(crate) use self::survey::{Age, Survey, shape};

@@ -606,3 +606,9 @@ pub(crate) fn describe_situation(name: &str) -> Option<&'static str> {
     let mut all = SITUATIONS.iter().chain(CONCURRENCY);
     all.find(|situation| situation.name == name).map(|situation| situation.about)
 }
+
+/// The verb that the situation of this name uses if the file allows it.
+pub(crate) fn main_verb_of_situation(name: &str) -> Option<VerbId> {
+    let situation = SITUATIONS.iter().find(|situation| situation.name == name)?;
+    situation.verbs.first().copied()
+}

@@ -453,9 +453,15 @@ impl Plan {
         operation(&planned.entry.request).map(|operation| format!("{label} {operation}")).unwrap_or(label)
     }
 
-    /// How messages refer to a request.
+    /// How messages refer to a request. The ids of the recording are left out, because each visit has other ones.
     pub(super) fn name(&self, index: usize) -> String {
-        format!("request {} (`{}`)", index + 1, self.line(index))
+        let has_values_of_visit = self.requests[index].places.iter().any(|(place, templates)| {
+            let varies = |it: &Template| it.part.role == Role::Segment && !it.substitutes.is_empty();
+            *place == Place::Target && templates.iter().any(varies)
+        });
+
+        let request = if has_values_of_visit { self.label(index) } else { self.line(index) };
+        format!("request {} (`{request}`)", index + 1)
     }
 }
 

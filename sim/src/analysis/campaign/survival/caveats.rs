@@ -3,8 +3,9 @@
 use std::time::Duration;
 
 use super::{Cell, ControlResult, Counts, Doubt, Standing, Survival};
+use crate::model::scenario::FaultSet;
 use crate::model::text::say::{counted, time};
-use crate::running::fuzz::Age;
+use crate::running::fuzz::{Age, main_verb_of_situation};
 
 /// Fewer drills than this may all fail because of their faults, which says nothing about a run without faults.
 const FAILURES_MIN: u64 = 5;
@@ -102,11 +103,32 @@ impl Survival {
         }
         caveats
     }
+
+    /// A drill that mixes faults can be shrunk to one fault, which every situation with that fault has survived.
+    pub(crate) fn contradiction(&self, needs: &FaultSet) -> Option<String> {
+        let has_that_fault = |cell: &&Cell| {
+            let verb = main_verb_of_situation(&cell.situation);
+            verb.is_some_and(|verb| needs.is_only(verb, &cell.service))
+        };
+        let cells: Vec<&Cell> = self.cells.iter().filter(has_that_fault).collect();
+        if cells.iter().any(|cell| cell.counts.standing() == Standing::Failed) {
+            return None;
+        }
+
+        // The table lists the plainest situation of a fault first.
+        let Cell { situation, service, .. } = cells.into_iter().find(|cell| has_passed(cell))?;
+        Some(format!(
+            "Do not rely on \"survived\" for {situation} ({service}): its own drills passed, but a finding needs only {needs}."
+        ))
+    }
+}
+
+const fn has_passed(cell: &Cell) -> bool {
+    matches!(cell.counts.standing(), Standing::Survived | Standing::PartlyTried)
 }
 
 fn has_asterisk(cell: &Cell) -> bool {
-    let has_passed = matches!(cell.counts.standing(), Standing::Survived | Standing::PartlyTried);
-    has_passed && cell.counts.with_exit > 0
+    has_passed(cell) && cell.counts.with_exit > 0
 }
 
 const fn is_cut_short(age: &Age) -> bool {
@@ -127,5 +149,38 @@ fn describe_age(age: &Age) -> String {
         }
         None if age.is_limited_by_cost => format!("The system aged for {ran}, which used up its budget, and showed {found}. `age` in [fuzz] extends that."),
         None => format!("The system aged for {ran}, and showed {found}. `age` in [fuzz] extends that."),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    /// A table with a power loss of `db` and of `web`. That of `web` has these many failed drills.
+    fn table(failed: u64) -> Survival {
+        let cell = |service: &str, failed: u64| {
+            let mut cell = json!(Counts { survived: 1, failed, ..Counts::default() });
+            cell["service"] = service.into();
+            cell["situation"] = "power loss".into();
+            serde_json::from_value(cell).unwrap()
+        };
+        Survival { cells: vec![cell("db", 0), cell("web", failed)], ..Survival::default() }
+    }
+
+    fn needs(classes: &[(&str, &str)]) -> FaultSet {
+        let classes = classes.iter().map(|(verb, target)| json!({ "verb": verb, "target": target }));
+        serde_json::from_value(classes.collect()).unwrap()
+    }
+
+    #[test]
+    fn a_finding_that_needs_one_fault_contradicts_the_survival_of_that_fault() {
+        let note = table(0).contradiction(&needs(&[("kill", "web")])).unwrap();
+        assert!(note.contains("power loss (web)") && note.contains("only kill web"), "{note}");
+
+        assert_eq!(table(1).contradiction(&needs(&[("kill", "web")])), None, "the table shows the failure");
+        assert_eq!(table(0).contradiction(&needs(&[("stop", "web")])), None);
+        assert_eq!(table(0).contradiction(&needs(&[("kill", "web"), ("kill", "db")])), None);
     }
 }

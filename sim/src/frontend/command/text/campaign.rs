@@ -17,16 +17,13 @@ use crate::model::record::ShownExchange;
 use crate::model::scenario::{FaultSet, USUAL_SEEDS};
 use crate::model::seeds::Seeds;
 use crate::model::text::say::{self, count, span};
+use crate::model::verdict::split_request;
 use crate::output::promises::PromiseTable;
 use crate::output::results::Format;
 use crate::output::terminal;
 use crate::output::terminal::race::write_race;
 use crate::output::terminal::style::{BAD, FAINT, GOOD, STRONG, paint, plural};
 use crate::output::terminal::wrap::{INDENT, hanging, labelled, width};
-
-/// Explains the labels of a finding.
-const LEGEND: &str = "`needs` lists the faults without which the drill passes. `identity` names the failure: to go on in spite of it, \
-                      copy that line into `known` in the table [fuzz].";
 
 /// Writes a campaign in any format.
 pub(in crate::frontend::command) fn tell(
@@ -198,8 +195,8 @@ impl Page<'_> {
 
         report.failures.iter().try_for_each(|failed| self.unexplained(f, failed))?;
         report.failures.iter().try_for_each(|failed| self.unconfirmed(f, failed))?;
-        if report.failures.iter().any(|failed| !failed.identity.is_empty()) && !self.is_verbose {
-            writeln!(f, "\n  {}", paint(FAINT, hanging(LEGEND, 2, cells)))?;
+        if let Some(legend) = legend(&report.failures).filter(|_| !self.is_verbose) {
+            writeln!(f, "\n  {}", paint(FAINT, hanging(&legend, 2, cells)))?;
         }
         report.gaps().try_for_each(|(_, gap)| self.gap(f, gap))?;
         if report.failures.is_empty() && report.gaps().next().is_some() {
@@ -241,10 +238,7 @@ impl Page<'_> {
             writeln!(f)?;
         }
 
-        let mut line = |label: &str, value: &str| {
-            let label = paint(FAINT, format!("{label:<width$}", width = INDENT - 4));
-            writeln!(f, "    {label}{}", hanging(value, INDENT, cells))
-        };
+        let mut line = |label: &str, value: &str| self.detail(f, label, value);
         for (label, text) in failed.found.iter().flat_map(|found| ShownExchange::facts(&found.exchanges)) {
             line(label, &paint(STRONG, text).to_string())?;
         }
@@ -270,11 +264,14 @@ impl Page<'_> {
             line("also", &format!("after {needs}, in {which}; FIREDRILL_SEED={} shrinks that", seeds[0]))?;
         }
 
-        // It is there to be copied into `known`, so it stays on one line.
-        if !failed.identity.is_empty() {
-            writeln!(f, "    {}{}", paint(FAINT, "identity  "), failed.identity)?;
-        }
+        write_identity(f, failed)?;
         self.next_commands(f, failed)
+    }
+
+    /// One labelled line of a finding.
+    fn detail(&self, f: &mut fmt::Formatter<'_>, label: &str, value: &str) -> fmt::Result {
+        let label = paint(FAINT, format!("{label:<width$}", width = INDENT - 4));
+        writeln!(f, "    {label}{}", hanging(value, INDENT, self.cells))
     }
 
     /// A finding that differs from an earlier one only in its faults. It is often the same bug, so its evidence is left to its story.
@@ -282,21 +279,11 @@ impl Page<'_> {
         let needs = found.needs.as_ref().map(FaultSet::explained).unwrap_or_default();
         let headline = format!("✗ The same failure after {needs}");
         writeln!(f, "\n  {}", paint(BAD, hanging(&headline, 4, self.cells)))?;
-        writeln!(
-            f,
-            "    {}{}",
-            paint(FAINT, "seeds     "),
-            hanging(&failed_seeds(failed), INDENT, self.cells)
-        )?;
+        self.detail(f, "seeds", &failed_seeds(failed))?;
         if found.cut_short || found.unstable || found.changed_files.is_some() {
-            writeln!(
-                f,
-                "    {}{}",
-                paint(FAINT, "drill     "),
-                hanging(&shrunk(found, None), INDENT, self.cells)
-            )?;
+            self.detail(f, "drill", &shrunk(found, None))?;
         }
-        writeln!(f, "    {}{}", paint(FAINT, "identity  "), failed.identity)?;
+        write_identity(f, failed)?;
 
         let Some(drill) = self.result.lost.and_then(|_| self.result.path(found, "toml")) else {
             return self.again(f, failed);
@@ -479,6 +466,29 @@ impl Page<'_> {
             }
         }
     }
+}
+
+/// The identity is there to be copied into `known`, so it stays on one line.
+fn write_identity(f: &mut fmt::Formatter<'_>, failed: &Failed) -> fmt::Result {
+    if failed.identity.is_empty() {
+        return Ok(());
+    }
+    writeln!(f, "    {}{}", paint(FAINT, "identity  "), failed.identity)
+}
+
+/// Explains the labels of the findings. `None` if they have no identity.
+fn legend(failures: &[Failed]) -> Option<String> {
+    if failures.iter().all(|failed| failed.identity.is_empty()) {
+        return None;
+    }
+
+    let names_request = failures.iter().any(|failed| split_request(&failed.identity).1.is_some());
+    let brackets =
+        if names_request { ", and the brackets name a request and its wrong field or status" } else { "" };
+    Some(format!(
+        "`needs` lists the faults without which the drill passes. `identity` names the failure for all seeds: `_` or `*` stands for \
+         a value that varies{brackets}. To go on in spite of a failure, copy its identity into the list `known` of the scenario's [fuzz]."
+    ))
 }
 
 /// `0..20000, shard 1/4`.

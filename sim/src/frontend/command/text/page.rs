@@ -339,7 +339,10 @@ impl Display for Summary {
         if self.is_brief
             && let idle @ 1.. = self.basis.idle_runs()
         {
-            facts.push(("warning", format!("in {} of these drills, no fault met any work", count(idle))));
+            facts.push((
+                "warning",
+                format!("in {} of these drills, some seeds had no fault that met any work", count(idle)),
+            ));
         }
         facts.extend(self.systems.iter().map(|system| ("system", (*system).to_owned())));
         write_facts(f, facts, crate::output::terminal::cells())?;

@@ -71,7 +71,7 @@ pub(super) fn recovered(f: &mut fmt::Formatter<'_>, played: &Played) -> fmt::Res
         recovery(taken, record.recovers_within_us)
     } else {
         let bound = span(Duration::from_micros(taken));
-        format!("within {bound} of the last fault or the start; first checked at the time limit")
+        format!("at most {bound} after the last fault, or after the start if there was none")
     };
     write_figure(f, "recovered", &text)
 }

@@ -242,7 +242,7 @@ impl<S: System> Simulated<'_, S> {
             return if is_judged { self.basis.miss("clients", why) } else { self.basis.skip("clients", why) };
         }
         let Some(traffic) = &self.traffic else {
-            let why = "no node says how clients write and read".to_owned();
+            let why = "no service has the keys `write` and `read`".to_owned();
             // A stack may bring its own.
             if load == ClientLoad::USUAL
                 && self.settings.stack.services.iter().any(|it| it.section == Section::Client)
