@@ -182,7 +182,7 @@ fn every_command_and_format_works_on_every_back_end() {
         drills.says("help exit-codes", 0, "130 interrupted");
 
         drills.says("run @passes.toml", 0, "PASS");
-        drills.says("run @passes.toml -q", 0, "skipped fuzz: the file asks for random drills");
+        drills.says("run @passes.toml -q", 0, "skipped fuzz: `run` does not play the random drills");
         drills.says("run @passes.toml --seeds 0..2", 0, "2 seeds played");
         drills.says("run @passes.toml --twice", 0, "twice, with identical events");
         drills.says("run @passes.toml --watch", 0, "kill a");

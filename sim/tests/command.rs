@@ -380,7 +380,8 @@ fn random_drills_that_a_file_asks_for_are_played_by_fuzz() {
     let folder = Folder::new("asks").drill("drill", "none", "\n[fuzz]\nseeds = 3\n");
     let (_, out, _) = folder.call("run");
     assert!(
-        out.contains("the file asks for random drills, too: ") && out.contains("FOLDER/drill.toml"),
+        out.contains("does not play the random drills of the table [fuzz]")
+            && out.contains("FOLDER/drill.toml"),
         "{out}"
     );
     let (exit, out, _) = folder.call("fuzz FOLDER/drill.toml");

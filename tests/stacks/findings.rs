@@ -90,6 +90,7 @@ fn a_missing_trigger_makes_a_finding_stale_unless_it_can_do_without() {
     let stack = finding(other, "all_steps = true\nrenew = ['stack.toml', '--fail-fast', '--shrink-for=0s']");
     let stale = call(&stack, "run finding.toml", 4);
     assert!(stale.contains("STALE") && stale.contains("with 20 seeds"), "{stale}");
+    assert!(stale.lines().count() <= 20 && !stale.contains("digest"), "{stale}");
     call(&stack, &printed(&stale, "fuzz"), 1);
     call(&stack, "shrink finding.toml", 4);
 

@@ -93,7 +93,10 @@ fn a_failing_run_begins_with_its_failure_and_leaves_the_events_to_verbose() {
     let (code, out, _) = stack.call("run stack.toml");
     assert!(code == 1 && out.lines().count() <= 20, "{out}");
     assert!(out.lines().nth(2).unwrap().starts_with("  FAIL: Lost"), "{out}");
-    assert_in_order(&out, &["kill kv", "identity", "--verbose", "firedrill explain stack.toml"]);
+    assert_in_order(
+        &out,
+        &["kill kv", "(kill: a power loss)", "identity", "--verbose", "firedrill explain stack.toml"],
+    );
 
     let verbose = said(&stack, "run stack.toml --verbose", 1);
     for detail in ["boots", "digest", "no_panic"] {

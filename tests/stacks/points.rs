@@ -97,6 +97,7 @@ fn the_kind_of_a_directory_does_not_match_its_files_and_a_finding_is_stale_witho
 
     let (_, text, _) = stack("kind = 'gone'").call("run stack.toml");
     assert!(text.contains("came instead: log-*\n") && text.contains("came instead: log-*/data\n"), "{text}");
+    assert!(text.contains("if your fix has replaced what the step waits for"), "{text}");
 }
 
 #[test]

@@ -26,6 +26,14 @@ bootstrap = "test -e /run/up; sleep 2; echo = bootstrap"
     assert_eq!(lines.join(", "), format!("{setup}, {drill}"));
 }
 
+#[tier::ci]
+#[test]
+fn a_service_that_listens_on_another_port_is_told_which() {
+    let service = "program = 'python3 -m http.server 3000', ready.port = 8000, start_within = '3s'";
+    let run = Stack::new(&format!("service.web = {{ {service} }}")).run(3);
+    assert_has(&run["violation"]["fact"], "listens on port 3000; if that is right, change `ready.port`");
+}
+
 #[test]
 fn a_stack_that_does_not_come_up_says_why_and_is_not_fuzzed() {
     for (service, why) in [

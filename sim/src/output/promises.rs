@@ -141,7 +141,11 @@ impl PromiseTable {
     /// Writes the numbers, and names the promises that were broken or not judged.
     pub(crate) fn write_counts(&self, f: &mut fmt::Formatter<'_>, cells: usize) -> fmt::Result {
         let has_exercised = self.rows.iter().any(|row| row.standing == Standing::Exercised);
-        let legend = if has_exercised { ", which means checked by the invariants alone" } else { "" };
+        let legend = if has_exercised {
+            " (their situations came about, but they have no check of their own)"
+        } else {
+            ""
+        };
         labelled(f, "promises", &format!("{}{legend}", self.summary), cells)?;
 
         let lists = [

@@ -66,9 +66,14 @@ pub(crate) fn set_stage(name: Option<&'static str>) {
 
 /// Writes a line if one is due. `inputs` counts those of the run.
 pub(crate) fn tell(inputs: u64, state: impl FnOnce() -> String) {
-    if inputs.is_multiple_of(INPUTS_PER_LOOK)
-        && let Some(line) = STAGE.with_borrow_mut(|stage| stage.as_mut()?.due_line(now(), state))
-    {
+    if inputs.is_multiple_of(INPUTS_PER_LOOK) {
+        tell_if_due(state);
+    }
+}
+
+/// The same between two runs, where reading the clock is cheap.
+pub(crate) fn tell_if_due(state: impl FnOnce() -> String) {
+    if let Some(line) = STAGE.with_borrow_mut(|stage| stage.as_mut()?.due_line(now(), state)) {
         let _only_progress = writeln!(io::stderr(), "{line}");
     }
 }

@@ -309,7 +309,7 @@ impl Host {
             (Life::RestartsAt(_), _) => format!("it keeps ending, and {}", self.supervisor.last_end),
             (Life::Unstarted, _) | (_, None) => "its program has not started".to_owned(),
             (_, Some(Probe::Request(Exchange { text, .. }))) => format!("{text}: {}", self.probed),
-            (_, Some(Probe::Port(port))) => format!("nothing listens on port {port}"),
+            (_, Some(Probe::Port(port))) => self.describe_closed_port(*port),
             (_, Some(Probe::Listener)) => self.describe_missing_listener(),
             (_, Some(Probe::Run(command))) => format!("`{}`: {}", title(command), self.probed),
         }

@@ -42,6 +42,7 @@ pub(crate) fn outcome(scenario: &DrillSpec, engine: &str, mut record: Record) ->
         steps,
         ineffective,
         idle_restarts,
+        verbs: scenario.steps.iter().map(|step| step.action.verb.id()).collect(),
         at_points,
         is_stack: scenario.is_stack(),
         ..Wording::default()

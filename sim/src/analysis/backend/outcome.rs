@@ -1,6 +1,6 @@
 //! What came of a run, whatever was drilled: its record, and what only its back end can put into words.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use super::source::Settings;
 use crate::analysis::artifact::Mark;
@@ -11,7 +11,7 @@ use super::traced::Traced;
 use crate::model::outcome::Failure;
 use crate::model::record::{Expectation, ExpectationState, Record};
 use crate::model::scenario::stack::CHECK;
-use crate::model::scenario::{FindingOptions, MEETS_WORK, RESUMES, STAYS_UP};
+use crate::model::scenario::{FindingOptions, MEETS_WORK, RESUMES, STAYS_UP, VerbId};
 use crate::model::text::say::Fact;
 use crate::model::verdict::{Cause, Waivers};
 
@@ -53,6 +53,8 @@ pub struct Wording {
     pub(crate) is_stack: bool,
     /// Those of `ineffective` that restart whichever hosts are down. A supervisor often does that first.
     pub(crate) idle_restarts: Vec<StepText>,
+    /// The verbs of the steps.
+    pub(crate) verbs: Vec<VerbId>,
     /// What else the back end shows of the run, ready to print.
     pub sections: String,
     /// Whether the back end marks [landmarks](crate::model::record::EventKind::Landmark), so that a long timeline has an outline.
@@ -62,6 +64,19 @@ pub struct Wording {
 }
 
 impl Wording {
+    /// What the verbs mean, to be appended to a list of faults: ` (kill: a power loss)`. Empty if all speak for themselves.
+    pub(crate) fn meanings_of_verbs(&self) -> String {
+        let explained = self.verbs.iter().filter(|verb| !verb.properties().meaning.is_empty());
+        let meanings: BTreeSet<String> =
+            explained.map(|verb| format!("{}: {}", verb.name(), verb.properties().meaning)).collect();
+
+        if meanings.is_empty() {
+            String::new()
+        } else {
+            format!(" ({})", Vec::from_iter(meanings).join("; "))
+        }
+    }
+
     /// The steps without an effect that a reader may have to correct.
     pub(crate) fn idle_faults(&self) -> impl Iterator<Item = &str> {
         let faults = self.ineffective.iter().filter(|step| !self.idle_restarts.contains(step));

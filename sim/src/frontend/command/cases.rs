@@ -253,7 +253,7 @@ impl<'a> CampaignResult<'a> {
             },
             groups => {
                 let seeds: usize = report.failures.iter().map(|failed| failed.seeds.len()).sum();
-                format!("{played}: {} failed for {}", plural(seeds, "seed"), plural(groups, "reason"))
+                format!("{played}: {} failed, with {}", plural(seeds, "seed"), plural(groups, "finding"))
             }
         };
         if let Some(unplayed) =

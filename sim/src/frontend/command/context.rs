@@ -229,7 +229,10 @@ impl<'a> Context<'a> {
             played.renew = Some(format!("{} fuzz{arguments}", self.program));
         }
         if case.demands.campaign.is_some() {
-            let why = format!("the file asks for random drills, too: {} fuzz {}", self.program, case.file);
+            let why = format!(
+                "`run` does not play the random drills of the table [fuzz]; use {} fuzz {}",
+                self.program, case.file
+            );
             played.outcome.record.basis.skip("fuzz", why);
         }
         Ok(played)

@@ -201,7 +201,7 @@ impl<'a> Findings<'a> {
                 continue;
             }
 
-            let line = format!("shrinking seed {seed}: {} after {}", failed.failure, suspect.needs);
+            let line = format!("shrinking seed {seed}, which fails after {}", suspect.needs.explained());
             writeln!(progress, "{}", paint(FAINT, line))?;
 
             let mut draft = self.draft(report, failed, seed, &suspect.left_out);

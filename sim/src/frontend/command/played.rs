@@ -105,11 +105,12 @@ impl Played {
     }
 
     /// Whether it is a stack whose violation can be understood without the timeline. That is not so for a failed set-up, whose reason is in
-    /// the output of its programs.
+    /// the output of its programs. A stale finding needs no timeline either.
     pub(super) fn has_self_contained_failure(&self) -> bool {
         let violation = self.outcome.record.decisive_violation();
         let is_after_setup = violation.is_some_and(|violation| violation.oracle != SETUP.name);
-        self.outcome.wording.is_stack && matches!(self.conclusion, Conclusion::Fail(_)) && is_after_setup
+        let has_failed = matches!(self.conclusion, Conclusion::Fail(_)) && is_after_setup;
+        self.outcome.wording.is_stack && (has_failed || self.is_stale())
     }
 
     /// Whether it is a finding whose trigger did not come.

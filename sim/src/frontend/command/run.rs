@@ -28,6 +28,7 @@ use crate::output::terminal::timeline::Fold;
 use crate::output::terminal::wrap::width;
 use crate::running::cost::Costs;
 use crate::running::pool::in_order;
+use crate::running::progress;
 
 /// Runs everything that the arguments name.
 pub(super) fn run(context: &mut Context<'_>, args: &RunArgs, jobs: usize) -> Result<Exit, Halt> {
@@ -73,7 +74,10 @@ pub(super) fn run(context: &mut Context<'_>, args: &RunArgs, jobs: usize) -> Res
         (
             file,
             crate::running::cost::measured(args.verbose, || {
-                loaded.and_then(|(case, twice)| play(args, &mut silent(), &case, twice))
+                let (case, twice) = loaded?;
+                progress::shown((!args.quiet).then_some("playing"), || {
+                    play(args, &mut silent(), &case, twice)
+                })
             }),
         )
     };

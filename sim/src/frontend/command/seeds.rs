@@ -10,6 +10,7 @@ use crate::model::record::Learned;
 use crate::model::record::basis::Basis;
 use crate::model::scenario::{Anchors, SEEDS_UNMEASURED, Variant};
 use crate::model::seeds::Seeds;
+use crate::running::progress;
 use crate::running::stop::Stop;
 
 /// A finding gets this many seeds before it is called stale, and `fails` before its defect is called fixed.
@@ -29,6 +30,16 @@ pub(super) struct Choice {
     pub(super) warnings: Basis,
 }
 
+impl Choice {
+    /// Counts a seed that was played, and reports the progress if that is due.
+    fn count_seed(&mut self, case: &Case<'_>) {
+        self.played += 1;
+        progress::tell_if_due(|| {
+            format!("{}, with {} of its seeds done", case.drill.head().name, self.played)
+        });
+    }
+}
+
 /// Of a range of seeds: the first that does not go as its file says, or the last.
 pub(super) fn in_range(case: &Case<'_>, seeds: Seeds, stop: &Stop) -> Result<Choice, Halt> {
     let wanted = if case.demands.fails.is_some() { TrialResult::Known } else { TrialResult::Passed };
@@ -44,7 +55,7 @@ pub(super) fn in_range(case: &Case<'_>, seeds: Seeds, stop: &Stop) -> Result<Cho
         choice.warnings.take_warnings(trial.basis);
         choice.known_before += u64::from(wanted == TrialResult::Known);
         choice.seed += 1;
-        choice.played += 1;
+        choice.count_seed(case);
     }
     Ok(choice)
 }
@@ -81,7 +92,7 @@ pub(super) fn of_finding(
 
         let seed = first.wrapping_add(choice.played);
         let trial = trials.next().expect("there are `most` of them")?;
-        choice.played += 1;
+        choice.count_seed(case);
         learned = learned.or_else(|| trial.basis.learned.clone());
 
         match trial.result {
@@ -158,7 +169,7 @@ impl Sweep {
 
         for (trial, variant) in case.drill.trials(variants.len() as u64, &variant_at, stop).zip(&variants) {
             let trial = trial?;
-            self.choice.played += 1;
+            self.choice.count_seed(case);
 
             match trial.result {
                 TrialResult::Failed | TrialResult::Known => {

@@ -220,7 +220,7 @@ impl Operation {
         match self {
             Self::Request => format!("has sent {request} to port {object}, where it is not yet read"),
             Self::Reply => format!("has written the reply to {request} on port {object}"),
-            Self::Clock => format!("is between two readings of the clock after {object}"),
+            Self::Clock => format!("is in the middle of a computation, after the system call {object}"),
             Self::Message => format!("has sent `{object}`"),
             Self::Timer => "has handled its timer".to_owned(),
             // A state machine has neither files nor ports.

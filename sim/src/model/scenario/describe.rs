@@ -69,7 +69,7 @@ fn breakpoint_clause(scenario: &DrillSpec, breakpoint: &Breakpoint) -> String {
         Operation::Log => "prints[ \"{object}\"]",
         Operation::Request => "sends {request|a request}[ to port {object}]",
         Operation::Reply => "replies to {request|a request}[ on port {object}]",
-        Operation::Clock => "is between two readings of the clock[ after {object}]",
+        Operation::Clock => "is in the middle of a computation[ after the system call {object}]",
         Operation::Barrier => "reaches the barrier[ {object}]",
         Operation::Connect => "connects[ to port {object}]",
         Operation::Message => "sends a message[ `{object}`]",

@@ -25,6 +25,14 @@ impl Host {
         format!("nothing listens on port {}", ports.join(" or "))
     }
 
+    pub(super) fn describe_closed_port(&self, port: u16) -> String {
+        let mut text = format!("nothing listens on port {port}");
+        if let Some(other) = self.kernel.net.public_ports().into_iter().find(|other| *other != port) {
+            text += &format!(" (the program listens on port {other}; if that is right, change `ready.port`)");
+        }
+        text
+    }
+
     /// Whether the program runs, and only an optional probe keeps it from being ready.
     pub(in crate::stack) fn fails_optional_probe(&self) -> bool {
         self.is_running() && !self.is_ready() && self.config.is_probe_optional()

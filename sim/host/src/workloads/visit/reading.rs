@@ -71,7 +71,7 @@ pub(super) fn field_name(path: &str) -> String {
     last.split('[').find(|name| !name.is_empty()).unwrap_or(last).trim_end_matches(']').replace(TAG, "")
 }
 
-/// A path for the reader of a finding. `lines[travel].cents` becomes `the field lines[].cents of the list element with "travel"`.
+/// A path for the reader of a finding. `lines[travel].cents` becomes `the field lines[].cents of the list element that contains "travel"`.
 pub(super) fn describe_path(path: &str) -> String {
     // A name on a page is no path, and may contain brackets.
     if path.starts_with('"') {
@@ -92,10 +92,16 @@ pub(super) fn describe_path(path: &str) -> String {
     let element = match innermost_label {
         "" if field.starts_with("[]") => "a list element".to_owned(),
         "" => return field,
-        label => format!("the list element with {label:?}"),
+        label => format!("the list element that contains {label:?}"),
     };
     if field == "[]" {
         return element;
+    }
+    if let Some(list) = field.strip_suffix("[]").filter(|_| !path.ends_with("[]")) {
+        return format!(
+            "the element of {} that contains {innermost_label:?}",
+            list.trim_start_matches("[].")
+        );
     }
     format!("the field {} of {element}", field.strip_prefix("[].").unwrap_or(&field))
 }
@@ -291,10 +297,14 @@ mod tests {
             ("tags[]", "tags[]"),
             ("[]", "a list element"),
             ("[].title", "the field title of a list element"),
-            ("[milk]", r#"the list element with "milk""#),
-            ("[milk].title", r#"the field title of the list element with "milk""#),
-            ("[milk].lines[travel].cents", r#"the field lines[].cents of the list element with "travel""#),
-            ("notes[milk].tags[]", r#"the field notes[].tags[] of the list element with "milk""#),
+            ("[milk]", r#"the list element that contains "milk""#),
+            ("[milk].title", r#"the field title of the list element that contains "milk""#),
+            (
+                "[milk].lines[travel].cents",
+                r#"the field lines[].cents of the list element that contains "travel""#,
+            ),
+            ("notes[milk].tags[]", r#"the field notes[].tags[] of the list element that contains "milk""#),
+            ("comments[toner]", r#"the element of comments that contains "toner""#),
             (r#""a[b]""#, r#""a[b]""#),
             ("odd[key", "odd[key"),
         ] {

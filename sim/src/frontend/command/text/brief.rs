@@ -49,5 +49,5 @@ fn faults(played: &Played) -> String {
     if let more @ 2.. = faults.len().saturating_sub(FAULTS_MAX) {
         faults.splice(FAULTS_MAX.., [format!("{} more", count(more as u64))]);
     }
-    faults.join("; ")
+    faults.join("; ") + &played.outcome.wording.meanings_of_verbs()
 }

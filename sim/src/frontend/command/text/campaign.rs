@@ -401,11 +401,11 @@ impl Page<'_> {
                 let cut_off = if report.cut_off.is_empty() {
                     String::new()
                 } else {
-                    format!("; {} more cut off", report.cut_off.len())
+                    format!("; {} did not finish", plural(report.cut_off.len(), "further drill"))
                 };
                 let judged = report.survival.judged();
                 let mut cells = judged.map_or_else(String::new, |(judged, all)| {
-                    format!("; {judged} of {all} possible situations judged")
+                    format!("; {judged} of {all} possible situations tested")
                 });
                 if let partly @ 1.. = report.survival.partly_tried() {
                     cells += &format!(", {partly} of them partly tried");
@@ -485,9 +485,14 @@ fn legend(failures: &[Failed]) -> Option<String> {
     let names_request = failures.iter().any(|failed| split_request(&failed.identity).1.is_some());
     let brackets =
         if names_request { ", and the brackets name a request and its wrong field or status" } else { "" };
+    let commands = if is_under_test_harness() {
+        ""
+    } else {
+        " `explain` tells the story of a finding, `replay` shows its recorded run, and `keep` makes it a regression test."
+    };
     Some(format!(
         "`needs` lists the faults without which the drill passes. `identity` names the failure for all seeds: `_` or `*` stands for \
-         a value that varies{brackets}. To go on in spite of a failure, copy its identity into the list `known` of the scenario's [fuzz]."
+         a value that varies{brackets}. To go on in spite of a failure, copy its identity into the list `known` of the scenario's [fuzz].{commands}"
     ))
 }
 
@@ -544,7 +549,7 @@ fn played(result: &CampaignResult<'_>) -> String {
     match report.venues.keys().next().filter(|_| result.has_venues()) {
         None => drills,
         Some(only) if venues.len() == 1 => format!("{drills} on {}", result.venue(only).0),
-        Some(_) => format!("{drills}: {}", venues.join("; ")),
+        Some(_) => format!("{drills}, on several simulators: {}", venues.join("; ")),
     }
 }
 

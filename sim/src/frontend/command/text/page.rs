@@ -150,7 +150,9 @@ impl Page<'_> {
         if detail == Detail::Reasons {
             return Ok(());
         }
-        writeln!(f, "\n  {}", paint(FAINT, hanging(brief::AFTER_FAILURE, 2, cells)))?;
+        if !played.is_stale() {
+            writeln!(f, "\n  {}", paint(FAINT, hanging(brief::AFTER_FAILURE, 2, cells)))?;
+        }
         self.next_commands(f)
     }
 
@@ -158,9 +160,16 @@ impl Page<'_> {
         let Self { played, cells, .. } = *self;
 
         if let Some(renew) = played.renew.as_ref().filter(|_| played.is_stale()) {
-            let advice =
-                "look for the failure again, and replace this file; if it is not found, delete the file:";
-            return writeln!(f, "\n  {}\n{renew}", paint(STRONG, hanging(advice, 2, cells)));
+            let has_other_kinds = played.outcome.record.other_kinds.values().any(|kinds| !kinds.is_empty());
+            let first = if has_other_kinds {
+                "if your fix has replaced what the step waits for, put what came instead into its `kind`; otherwise "
+            } else {
+                ""
+            };
+            let advice = format!(
+                "{first}look for the failure again, and replace this file; if it is not found, delete the file:"
+            );
+            return writeln!(f, "\n  {}\n{renew}", paint(STRONG, hanging(&advice, 2, cells)));
         }
         if let Some(explain) = &played.explain
             && matches!(played.conclusion, Conclusion::Fail(_))
@@ -286,6 +295,8 @@ impl Display for Line<'_> {
         write!(f, "  {} {}", paint(style, mark), padded(&played.head.name, name_cells))?;
         write!(f, "{}", paint(FAINT, facts))?;
         match &played.fails {
+            // The failure follows in words.
+            _ if played.has_self_contained_failure() && !played.is_stale() => writeln!(f),
             _ if !passed => writeln!(f, "  {}", paint(style, played.verdict())),
             Some(known) => writeln!(f, "  breaks `{known}`, which is known"),
             None => writeln!(f),
@@ -300,6 +311,8 @@ pub(in crate::frontend::command) struct Summary {
     pub(in crate::frontend::command) passed: usize,
     /// Runs that failed in some way.
     pub(in crate::frontend::command) failed: usize,
+    /// Those of the failed runs that are stale findings.
+    stale: usize,
     /// Files that are not valid scenarios.
     pub(in crate::frontend::command) invalid: usize,
     /// Scenarios that the engine cannot express.
@@ -323,6 +336,7 @@ impl Summary {
 
     pub(in crate::frontend::command) fn add(&mut self, played: &Played) {
         *(if played.conclusion.is_success() { &mut self.passed } else { &mut self.failed }) += 1;
+        self.stale += usize::from(played.is_stale());
         self.simulated += Duration::from_micros(played.outcome.record.end.as_micros());
         self.systems.insert(say::system(played.backend));
         self.is_brief &= played.outcome.wording.is_stack;
@@ -348,7 +362,8 @@ impl Display for Summary {
         write_facts(f, facts, crate::output::terminal::cells())?;
         let mut parts = vec![format!("{} passed", self.passed)];
         let rest = [
-            (self.failed, "failed"),
+            (self.failed - self.stale, "failed"),
+            (self.stale, "stale"),
             (self.invalid, "invalid"),
             (self.skipped, "skipped"),
             (self.not_judged, "not judged"),

@@ -283,7 +283,11 @@ fn broken(
     if evidence == Evidence::All {
         lines.push(("nodes", violation.nodes.join(", ")));
     }
-    lines.push(("faults", faults(record, violation.at_us)));
+    let mut faults = faults(record, violation.at_us);
+    if evidence == Evidence::Essential && !faults.is_empty() {
+        faults += &played.outcome.wording.meanings_of_verbs();
+    }
+    lines.push(("faults", faults));
     if evidence == Evidence::All {
         lines.push(("rule", format!("{} ({})", violation.oracle, violation.invariant)));
         lines.push(("source", violation.source.to_owned()));

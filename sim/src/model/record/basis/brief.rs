@@ -65,7 +65,7 @@ impl Tally {
             names.dedup();
 
             let text = format!(
-                "some drills did without these, which their settings do not promise: {}",
+                "the settings of some drills do not guarantee these, so those drills did not demand them: {}",
                 names.join(", ")
             );
             facts.push((ALLOWED, text));
@@ -129,5 +129,5 @@ fn unreached(properties: &Properties, listed: &[String]) -> impl Iterator<Item =
     let reached: Vec<&str> = properties.reached().collect();
     let names =
         properties.0.keys().filter(move |name| !reached.contains(&name.as_str()) && !listed.contains(name));
-    names.map(|name| (NOT_CHECKED, format!("\"{name}\" was never reached")))
+    names.map(|name| (NOT_CHECKED, format!("\"{name}\", because nothing triggered that check")))
 }

@@ -33,9 +33,10 @@ use super::session::Server;
 use crate::interleaving::Point;
 use crate::workloads::io::{Notice, RaceOrder, RaceVerdict, Task};
 
-const SERIALISED: &str = "two requests never ran at the same time here, as with one worker, a shared connection or a global lock; \
-    with more workers they may, so run the service as in production";
-const MANY_POINTS: &str = "a request has more steps at which another could interleave than one drill tries; further seeds try the rest";
+const SERIALISED: &str = "a pair of requests was not tested for races, because the service handled one after the other, as with one worker, \
+    one connection to its store or a global lock; if production runs several workers or copies, start as many here";
+const MANY_POINTS: &str =
+    "only some of the ways to interleave two requests were tried; more seeds try the others";
 const NO_POINTS: &str = "the requests use no other host and no file, so firedrill cannot pause one for the other; \
     the fault `overlap` sends requests at the same time instead";
 
