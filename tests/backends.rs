@@ -523,7 +523,7 @@ fn the_cluster_refuses_the_findings_of_a_rust_system() {
 
 #[test]
 fn only_the_cluster_compares_its_recovery_time_with_a_limit() {
-    for (row, wording) in [(CLUSTER, "limit"), (SYSTEM, "within")] {
+    for (row, wording) in [(CLUSTER, "limit"), (SYSTEM, "at most")] {
         let out = Drills::new(row, "recovery").call("run @passes.toml", 0);
         let line = out.lines().find(|line| line.starts_with("  recovered")).unwrap();
         assert!(line.contains(wording), "{line}");

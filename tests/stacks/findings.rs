@@ -252,7 +252,7 @@ fn a_finding_is_on_disk_while_the_campaign_goes_on_and_ctrl_c_reports_it() {
         report.contains("db exits with code 1") && report.contains(&format!("explain {file}")),
         "{report}"
     );
-    assert!(!report.contains("replay"), "no run follows Ctrl-C: {report}");
+    assert!(!report.contains(" replay findings/"), "no run follows Ctrl-C: {report}");
 }
 
 #[test]

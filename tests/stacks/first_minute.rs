@@ -67,9 +67,15 @@ fn a_finding_comes_first_with_its_story_and_replaces_no_file_of_the_user() {
 #[tier::ci]
 #[test]
 fn the_first_finding_gets_its_story_although_the_time_for_shrinking_is_over() {
+    let stack = notes("lost");
     let (code, out, _) =
-        notes("lost").call("fuzz stack.toml --faults reset --seeds 0..7 --fail-fast --shrink-for 300ms");
-    assert!(code == 1 && out.contains("    story "), "{out}");
+        stack.call("fuzz stack.toml --faults reset --seeds 0..7 --fail-fast --shrink-for 300ms");
+    assert_eq!(code, 1, "{out}");
+
+    // The search for a run that passes would take many more runs.
+    let path = out.lines().find_map(|line| line.trim().strip_prefix("story")).expect(&out).trim();
+    let story = stack.read(path);
+    assert!(story.contains("Events before the failure") && !story.contains("passing run"), "{story}");
 }
 
 #[tier::ci]
@@ -95,13 +101,18 @@ fn a_failing_run_begins_with_its_failure_and_leaves_the_events_to_verbose() {
     assert!(out.lines().nth(2).unwrap().starts_with("  FAIL: Lost"), "{out}");
     assert_in_order(
         &out,
-        &["kill kv", "(kill: a power loss)", "identity", "--verbose", "firedrill explain stack.toml"],
+        &["kill kv", "kill: a power loss", "identity", "--verbose", "firedrill explain stack.toml"],
     );
 
     let verbose = said(&stack, "run stack.toml --verbose", 1);
     for detail in ["boots", "digest", "no_panic"] {
         assert!(!out.contains(detail) && verbose.contains(detail), "{detail}:\n{out}\n{verbose}");
     }
+
+    let accepted = format!("fails = 'linearizable'\n{}", stack.read("stack.toml"));
+    let (code, known, _) = stack.with("stack.toml", &accepted).call("run stack.toml");
+    assert!(code == 0 && known.lines().count() <= 20, "{known}");
+    assert!(known.lines().nth(2).unwrap().contains("KNOWN"), "{known}");
 }
 
 #[tier::ci]

@@ -146,7 +146,8 @@ impl PromiseTable {
         } else {
             ""
         };
-        labelled(f, "promises", &format!("{}{legend}", self.summary), cells)?;
+        let text = format!("of the documented guarantees of the built-in cluster: {}{legend}", self.summary);
+        labelled(f, "promises", &text, cells)?;
 
         let lists = [
             ("broken", Standing::Broken),

@@ -123,7 +123,8 @@ pub(crate) fn story<S: Driver>(
             files: BTreeMap::new(),
         };
     }
-    let cause = Diagnosis::of(&pool, &scenario, record, play.is_for_finding, &play.stop);
+    let cause =
+        Diagnosis::of(&pool, &scenario, record, play.is_for_finding, &play.stop, play.end_of_experiments());
     let second_digest = cause.as_ref().map(|cause| cause.evidence.digest);
     let files = cause.as_ref().map(|cause| cause.files.clone()).unwrap_or_default();
     let mut text = cause.as_ref().map(tell_cause).unwrap_or_default();

@@ -127,7 +127,7 @@ impl<S: Driver> Drill for Loaded<S> {
         let record =
             self.pool.play(&self.request(Options { seed: play.seed, ..Options::TOLD }), &play.stop)?;
         let story = story::story(self.pool.clone(), Arc::clone(&self.scenario), &record, play);
-        let kinder = with_kinder_setting(&self.pool, &self.scenario, &record, &play.stop);
+        let kinder = with_kinder_setting(&self.pool, &self.scenario, &record, play.end_of_experiments());
         let mut outcome = outcome(&self.scenario, S::engine_of(&self.scenario), record);
         outcome.record.basis.with_setting = kinder;
         Ok((outcome, story))
@@ -221,7 +221,8 @@ impl<S: Driver> Traced for Seen<S> {
     fn page(&self, summary: &RunSummary, why: Option<Why>) -> String {
         let (scenario, run) = (&*self.drill.scenario, &self.run);
         let why = why.map(|why| story::explanation::<S>(scenario, run, why));
-        let cause = Diagnosis::of(&self.drill.pool, scenario, run, false, &Stop::on_interrupt());
+        let stop = Stop::on_interrupt();
+        let cause = Diagnosis::of(&self.drill.pool, scenario, run, false, &stop, &stop);
         let story = cause.as_ref().map(|cause| cause.story(run)).unwrap_or_default();
         let programs = cause
             .as_ref()

@@ -178,10 +178,18 @@ pub struct Play {
     pub has_two_jobs: bool,
     /// Whether the story is for a finding that a campaign is about to save.
     pub is_for_finding: bool,
+    /// Ends the further runs with which a story looks for the cause, if that is to happen before `stop`.
+    pub stop_experiments: Option<Stop>,
     /// What the story is to tell.
     pub focus: Option<Focus>,
     /// Ends the run.
     pub stop: Stop,
+}
+
+impl Play {
+    pub(crate) fn end_of_experiments(&self) -> &Stop {
+        self.stop_experiments.as_ref().unwrap_or(&self.stop)
+    }
 }
 
 /// The story of a run.

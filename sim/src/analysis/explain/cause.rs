@@ -62,13 +62,14 @@ pub(crate) struct Diagnosis {
 }
 
 impl Diagnosis {
-    /// Plays the run once more to look into it, and a few others. `None` unless the nodes are programs.
+    /// Plays the run once more to look into it, and a few others until `stop_experiments`. `None` unless the nodes are programs.
     pub(crate) fn of<S: Driver>(
         pool: &Pool<S>,
         scenario: &DrillSpec,
         record: &Record,
         is_for_finding: bool,
         stop: &Stop,
+        stop_experiments: &Stop,
     ) -> Option<Self> {
         S::isolation()?;
         let history = &record.history.entries;
@@ -84,14 +85,20 @@ impl Diagnosis {
         };
         let named = broken.map(|broken| named(broken, history)).unwrap_or_default();
         let operations: Vec<&clients::Entry> = named.iter().map(|place| &history[*place]).collect();
-        let (compared_with, usual) = passing_run(pool, scenario, record, is_for_finding, stop).unzip();
+        let (compared_with, usual) =
+            passing_run(pool, scenario, record, is_for_finding, stop_experiments).unzip();
         let unusual =
             usual.as_ref().map(|usual| log::unusual(scenario, &record.story, usual, &evidence.probes));
         let mut crashes = std::mem::take(&mut evidence.crashes);
         crashes.retain(|crash| crash.crashed_us <= Some(failed_us));
 
-        let replay =
-            |repair| Some(Symptoms::of(&pool.system.play_repaired(scenario, (record.seed, stop), repair)?));
+        let replay = |repair| {
+            Some(Symptoms::of(&pool.system.play_repaired(
+                scenario,
+                (record.seed, stop_experiments),
+                repair,
+            )?))
+        };
         let syncs_of_write = syncs_of_write(&evidence.syncs, &operations);
         let experiment = Experiment { scenario, record, failed_us, syncs_of_write, replay: &replay };
         let mut losses = ranked(&evidence.losses, failed_us, broken, &operations);

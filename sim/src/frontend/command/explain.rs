@@ -147,9 +147,17 @@ pub(super) struct Explanation {
 
 /// The story of a finding, for a file. It leaves out which steps the failure needs, as shrinking has shown that.
 ///
-/// `None` if `stop` is due first, or if the run does not repeat.
-pub(super) fn explanation(backend: &dyn Backend, drill: &dyn Drill, stop: &Stop) -> Option<Explanation> {
-    let how = Play { story: true, is_for_finding: true, stop: stop.clone(), ..Play::default() };
+/// Once `stop_experiments` is due, it does without the comparison with other runs. `None` if `stop` is due first, or if the run does
+/// not repeat.
+pub(super) fn explanation(
+    backend: &dyn Backend,
+    drill: &dyn Drill,
+    stop: &Stop,
+    stop_experiments: &Stop,
+) -> Option<Explanation> {
+    let stop_experiments = Some(stop_experiments.clone());
+    let how =
+        Play { story: true, is_for_finding: true, stop_experiments, stop: stop.clone(), ..Play::default() };
     let (outcome, story) = drill.explain(&how).ok()?;
     if stop.is_due() || story.second_digest != Some(outcome.record.digest) {
         return None;

@@ -378,12 +378,13 @@ impl<'a> Findings<'a> {
     }
 
     /// `None` unless the drill has programs. Other systems start at once, so `explain` costs their users nothing.
-    fn explain(&self, drill: &dyn Drill, stop: &Stop) -> Option<Explanation> {
-        let stop = if self.owes_story { &self.interrupt } else { stop };
+    fn explain(&self, drill: &dyn Drill, end_of_budget: &Stop) -> Option<Explanation> {
+        // The first story may overrun the budget by the two runs that it cannot do without. An unshrunk drill would need dozens more.
+        let stop = if self.owes_story { &self.interrupt } else { end_of_budget };
         if drill.inspected().is_none() || is_test() || stop.is_due() {
             return None;
         }
-        explanation(self.backend, drill, stop)
+        explanation(self.backend, drill, stop, end_of_budget)
     }
 
     fn options(&self, report: &Report) -> FindingOptions {

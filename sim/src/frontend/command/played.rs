@@ -109,7 +109,8 @@ impl Played {
     pub(super) fn has_self_contained_failure(&self) -> bool {
         let violation = self.outcome.record.decisive_violation();
         let is_after_setup = violation.is_some_and(|violation| violation.oracle != SETUP.name);
-        let has_failed = matches!(self.conclusion, Conclusion::Fail(_)) && is_after_setup;
+        let has_failed =
+            matches!(self.conclusion, Conclusion::Fail(_) | Conclusion::Known(_)) && is_after_setup;
         self.outcome.wording.is_stack && (has_failed || self.is_stale())
     }
 

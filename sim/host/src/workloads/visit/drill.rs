@@ -66,15 +66,15 @@ impl DrillVisit {
         let tag = &self.session.tag;
 
         match (number <= self.acknowledged.len(), attempts.len()) {
-            (true, 1) => format!("of the visit with the suffix {tag} was acknowledged at {ended_at}"),
+            (true, 1) => format!("of visit {tag} was acknowledged at {ended_at}"),
             (false, 1) => {
-                format!("of the visit with the suffix {tag} was sent once at {sent_at}, and got {outcome}")
+                format!("of visit {tag} was sent once at {sent_at}, and got {outcome}")
             }
             (true, _) => format!(
-                "of the visit with the suffix {tag} was sent again with its idempotency key, and acknowledged at {ended_at}"
+                "of visit {tag} was sent again with its idempotency key, and acknowledged at {ended_at}"
             ),
             (false, _) => format!(
-                "of the visit with the suffix {tag} was sent again with its idempotency key from {sent_at} on, and got {outcome}"
+                "of visit {tag} was sent again with its idempotency key from {sent_at} on, and got {outcome}"
             ),
         }
     }

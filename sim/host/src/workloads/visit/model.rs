@@ -340,7 +340,13 @@ impl Difference {
         } else if expected.is_empty() {
             format!("has {field}")
         } else if seen.len() != expected.len() {
-            format!("has {field} {} times instead of {}", seen.len(), expected.len())
+            format!(
+                "has {} instead of {} values for {field} ({} instead of {})",
+                seen.len(),
+                expected.len(),
+                quoted(seen),
+                quoted(expected)
+            )
         } else {
             format!("has {} instead of {} in {field}", quoted(seen), quoted(expected))
         };

@@ -71,6 +71,12 @@ pub(super) fn field_name(path: &str) -> String {
     last.split('[').find(|name| !name.is_empty()).unwrap_or(last).trim_end_matches(']').replace(TAG, "")
 }
 
+/// The same for a reader. The elements of a body that is a list have no name.
+pub(super) fn shown_field_name(path: &str) -> String {
+    let name = field_name(path);
+    if name.chars().all(|char| "[]".contains(char)) { "(body)".to_owned() } else { name }
+}
+
 /// A path for the reader of a finding. `lines[travel].cents` becomes `the field lines[].cents of the list element that contains "travel"`.
 pub(super) fn describe_path(path: &str) -> String {
     // A name on a page is no path, and may contain brackets.
@@ -289,6 +295,11 @@ fn is_keyed_by_id(fields: &serde_json::Map<String, Value>, own_ids: &[(String, S
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_body_without_fields_has_a_name() {
+        assert_eq!(["", "[]", "[].title"].map(shown_field_name), ["(body)", "(body)", "title"]);
+    }
 
     #[test]
     fn a_path_names_the_element_of_a_list_in_words() {

@@ -10,7 +10,7 @@ use firedrill_world::micros;
 use super::counters::Counter;
 use super::learn::Lesson;
 use super::model::{Detail, Read};
-use super::reading::{STATUS, field_name};
+use super::reading::{STATUS, shown_field_name};
 use super::recording::{PATH_CHARS_MAX, Recording, operation};
 use crate::workloads::io::{Io, Notice};
 
@@ -18,7 +18,7 @@ const QUOTED_MAX: usize = 30;
 
 /// The last names in these paths, each once.
 fn fields<'p>(paths: impl Iterator<Item = &'p String>) -> Vec<String> {
-    BTreeSet::from_iter(paths.map(|path| field_name(path))).into_iter().collect()
+    BTreeSet::from_iter(paths.map(|path| shown_field_name(path))).into_iter().collect()
 }
 
 fn judged_paths(read: &Read) -> impl Iterator<Item = &String> {

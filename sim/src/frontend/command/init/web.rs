@@ -73,7 +73,7 @@ impl<'a> Workload<'a> {
     pub(super) const fn next(self) -> &'static [(&'static str, &'static str)] {
         match self {
             Self::Har(_) | Self::Script => &[
-                ("run DRILL", "shows what was learned about the visit, and cuts the power once"),
+                ("run DRILL", "repeats the visit, cuts the power once, and says what cannot be checked"),
                 (
                     "fuzz DRILL --budget 5min",
                     "random drills; add --accept to fail only on new failures from then on",

@@ -13,7 +13,7 @@ use crate::output::terminal::wrap::labelled;
 /// Further faults are counted.
 const FAULTS_MAX: usize = 3;
 
-pub(super) const AFTER_FAILURE: &str = "To accept this failure for now, copy its `identity` into the file, as the value of `fails`. --verbose shows every event.";
+pub(super) const AFTER_FAILURE: &str = "To accept this failure for now, write `fails = \"IDENTITY\"` at the top of the file. --verbose shows every event.";
 
 pub(super) fn write_head(f: &mut fmt::Formatter<'_>, played: &Played, cells: usize) -> fmt::Result {
     let record = &played.outcome.record;

@@ -6,6 +6,7 @@ pub(super) mod campaign;
 mod caret;
 pub(super) mod costs;
 mod errors;
+mod finding;
 mod page;
 pub(super) mod replay;
 mod verdict;

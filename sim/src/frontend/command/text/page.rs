@@ -147,7 +147,7 @@ impl Page<'_> {
         self.basis(f)?;
         verdict::remarks(f, &played.outcome, cells)?;
 
-        if detail == Detail::Reasons {
+        if detail == Detail::Reasons || played.conclusion.is_success() {
             return Ok(());
         }
         if !played.is_stale() {
@@ -296,7 +296,7 @@ impl Display for Line<'_> {
         write!(f, "{}", paint(FAINT, facts))?;
         match &played.fails {
             // The failure follows in words.
-            _ if played.has_self_contained_failure() && !played.is_stale() => writeln!(f),
+            _ if !passed && played.has_self_contained_failure() && !played.is_stale() => writeln!(f),
             _ if !passed => writeln!(f, "  {}", paint(style, played.verdict())),
             Some(known) => writeln!(f, "  breaks `{known}`, which is known"),
             None => writeln!(f),

@@ -442,7 +442,7 @@ fn in_words(failure: Option<&Failure>) -> String {
         Some(Failure::Invariant(oracle)) if oracle == CHECKED.name => {
             "nothing failed, but a check did not run".to_owned()
         }
-        Some(Failure::Invariant(oracle)) => format!("the invariant {oracle} broke"),
+        Some(Failure::Invariant(oracle)) => format!("the invariant `{oracle}` broke"),
         Some(Failure::Expectation) => "an expectation did not hold".to_owned(),
         Some(Failure::StepNeverFired) => "a step never fired".to_owned(),
     }

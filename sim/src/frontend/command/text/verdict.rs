@@ -279,7 +279,14 @@ fn broken(
         when.push_str(&format!(": did not recover within {}", span(Duration::from_micros(limit_us))));
     }
     // A check at the end of a drill may find what a fault has broken minutes earlier.
-    lines.push(if evidence == Evidence::All { ("when", when) } else { ("noticed", format!("at {when}")) });
+    let is_of_final_check = violation.request().is_some() && record.recovered_us.is_some();
+    let late =
+        if is_of_final_check { ", by the final check, which first waits for late effects" } else { "" };
+    lines.push(if evidence == Evidence::All {
+        ("when", when)
+    } else {
+        ("noticed", format!("at {when}{late}"))
+    });
     if evidence == Evidence::All {
         lines.push(("nodes", violation.nodes.join(", ")));
     }

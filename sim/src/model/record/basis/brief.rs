@@ -65,7 +65,7 @@ impl Tally {
             names.dedup();
 
             let text = format!(
-                "the settings of some drills do not guarantee these, so those drills did not demand them: {}",
+                "some drills chose settings that give up a guarantee of the cluster, and so did not require it: {}",
                 names.join(", ")
             );
             facts.push((ALLOWED, text));

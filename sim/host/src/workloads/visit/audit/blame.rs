@@ -6,7 +6,7 @@ use firedrill::scenario::stack::BuiltInCheck;
 use super::{Audit, Audited};
 use crate::workloads::io::Failure;
 use crate::workloads::visit::model::{Difference, State, View};
-use crate::workloads::visit::reading::{STATUS, field_name};
+use crate::workloads::visit::reading::{STATUS, shown_field_name};
 use crate::workloads::visit::session::Session;
 use crate::workloads::visit::transcript::Transcript;
 
@@ -25,7 +25,8 @@ impl Audit<'_> {
         fact: String,
     ) -> Failure {
         let read = view[&difference.read].transcript.as_ref().expect("a view keeps its reads");
-        let symptom = if difference.path == STATUS { read.symptom() } else { field_name(&difference.path) };
+        let symptom =
+            if difference.path == STATUS { read.symptom() } else { shown_field_name(&difference.path) };
         let request = write.map_or(difference.read, |(number, _)| self.lesson.accounts[number - 1].request);
 
         let mut failure = Failure::new(&self.lesson.plan.label(request), &symptom, fact);
