@@ -32,7 +32,7 @@ fn each_planted_bug_of_the_notes_fails_its_check() {
     }
 }
 
-#[tier::ci]
+#[tier::nightly]
 #[test]
 fn the_correct_notes_get_judged_cells_without_a_client_or_a_check() {
     let report = notes("").json("fuzz stack.toml --faults kill --seeds 0..4", 0);

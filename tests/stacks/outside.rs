@@ -143,7 +143,7 @@ fn a_real_server_gets_the_plaintext_and_its_errors_come_before_or_after_its_work
     }
 }
 
-#[tier::ci]
+#[tier::nightly]
 #[test]
 fn each_planted_bug_of_the_checkout_fails_its_check() {
     for (bug, faults, check) in [

@@ -76,7 +76,7 @@ fn the_correct_twins_pass_each_of_those_races() {
     );
 }
 
-#[tier::ci]
+#[tier::nightly]
 #[test]
 fn a_finding_shows_both_requests_outlasts_an_edit_can_be_accepted_and_passes_on_the_fix() {
     let stack = ward("lost-update", &["thanks"]);

@@ -42,7 +42,7 @@ fn a_write_that_fails_while_a_command_is_recorded_fails_the_setup() {
     edited(stack, "[visit]", "[visit]\nskip = ['POST /charges']").run(0);
 }
 
-#[tier::ci]
+#[tier::nightly]
 #[test]
 fn a_lost_reply_is_tried_in_each_write_and_its_finding_outlasts_an_edit_of_the_visit() {
     let stack = bakery("double-tip");
@@ -82,7 +82,7 @@ fn a_crash_is_survived_only_after_it_was_tried_at_each_step_of_each_write() {
     assert_eq!(of_order.count(), 3, "{cell}");
 }
 
-#[tier::ci]
+#[tier::nightly]
 #[test]
 fn a_broad_known_failure_still_matches_and_accept_narrows_it() {
     let campaign = "fuzz stack.toml --faults reset --seeds 0..7 --shrink-for 0s";
@@ -105,7 +105,7 @@ fn a_broad_known_failure_still_matches_and_accept_narrows_it() {
     );
 }
 
-#[tier::ci]
+#[tier::nightly]
 #[test]
 fn a_first_start_is_interrupted_where_its_migrations_run() {
     let campaign = "fuzz stack.toml --faults crash --seeds 0..5 --shrink-for 0s";
@@ -178,7 +178,7 @@ fn a_step_counts_the_calls_of_a_request_from_the_beginning_of_that_request() {
     edited(bakery("double-shelf").with("bakery.py", &slow_order), "[service.store]", &step).run(0);
 }
 
-#[tier::ci]
+#[tier::nightly]
 #[test]
 fn a_finding_that_counts_many_calls_outlasts_a_statement_that_adds_twenty() {
     let finding = "stack = 'stack.toml'\ntime_limit = '7s'\nfinding = { seeds = 2, jitter = '500ms' }\n\
@@ -218,7 +218,7 @@ fn a_step_in_the_first_start_comes_before_the_others_and_needs_a_setup() {
     }
 }
 
-#[tier::ci]
+#[tier::nightly]
 #[test]
 fn a_short_campaign_passes_unless_the_file_wants_every_cell() {
     let campaign = "fuzz stack.toml --seeds 0..2 --shrink-for 0s";
