@@ -32,6 +32,7 @@ fn a_service_that_listens_on_another_port_is_told_which() {
     let service = "program = 'python3 -m http.server 3000', ready.port = 8000, start_within = '3s'";
     let run = Stack::new(&format!("service.web = {{ {service} }}")).run(3);
     assert_has(&run["violation"]["fact"], "listens on port 3000; if that is right, change `ready.port`");
+    assert_eq!(run["identity"], "setup on web: is not ready within _ nothing listens on port _");
 }
 
 #[test]

@@ -219,8 +219,8 @@ impl Learned {
         }
         if let Some(request) = without_name {
             lines.push(format!(
-                "which data {request} has written, as no value of it differs between visits; name a text of it that firedrill may \
-                 make unique for each visit in [visit], as in `fresh = [\"Acme Ltd\"]`"
+                "which data {request} has written, as no value of it differs between visits; in [visit], name one of its texts \
+                 that firedrill may make unique for each visit, as in `fresh = [\"Acme Ltd\"]`"
             ));
         }
         if !fields.is_empty() {

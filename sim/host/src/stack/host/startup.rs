@@ -28,7 +28,8 @@ impl Host {
     pub(super) fn describe_closed_port(&self, port: u16) -> String {
         let mut text = format!("nothing listens on port {port}");
         if let Some(other) = self.kernel.net.public_ports().into_iter().find(|other| *other != port) {
-            text += &format!(" (the program listens on port {other}; if that is right, change `ready.port`)");
+            // An identity ends at the first semicolon, so the advice does not change it.
+            text += &format!("; the program listens on port {other}; if that is right, change `ready.port`");
         }
         text
     }
