@@ -6,6 +6,7 @@ use super::*;
 use crate::drill::play;
 use crate::fuzz::profiles::PROFILES;
 use crate::fuzz::trial::options;
+use crate::oracles::promises::monitor::EVALUATES_EVERY_STEP;
 use firedrill::campaign::PromiseOutcome;
 
 #[test]
@@ -119,6 +120,30 @@ fn each_promise_is_judged_with_the_deployed_settings_unless_it_is_about_others()
     let others =
         ["an account in [config.netting.credit]", "issuance without fencing", "nodes.seeds = \"first\""];
     assert_eq!((lacks, unplayed.len()), (others.into(), 12), "{unplayed:?}");
+}
+
+/// The monitor evaluates a promise only after the steps that may affect it. If it overlooks such a step, a deadline never starts, and a
+/// node that misses that deadline passes.
+#[tier::nightly]
+#[test]
+fn no_promise_is_judged_only_if_every_step_is_evaluated() {
+    let mut overlooked = BTreeSet::new();
+
+    for (promise, seed) in promises().flat_map(|promise| (0..4).map(move |seed| (promise, seed))) {
+        let venue = least_venue(promise);
+        let drill = situations::draw(promise, seed, venue, Source::Random).unwrap();
+        let kept = |evaluates_every_step| -> BTreeSet<&str> {
+            EVALUATES_EVERY_STEP.set(evaluates_every_step);
+            let run = play(&drill, &options(&drill, venue, None), None).unwrap();
+
+            assert_eq!(run.record.failure(), None, "{}, seed {seed}", promise.name);
+            run.promises.iter().filter(|result| result.has_passed()).map(|result| result.name).collect()
+        };
+
+        let missing = &kept(true) - &kept(false);
+        overlooked.extend(missing.into_iter().map(|name| (name, promise.name, seed)));
+    }
+    assert_eq!(overlooked, BTreeSet::new());
 }
 
 /// The successor's last row is 8 s old, so it cannot ask before the promises have expired. The manual allows 80 s at most.

@@ -30,6 +30,12 @@ use crate::truth::world::World;
 
 type Judgement = Result<(), Box<Violation>>;
 
+#[cfg(test)]
+thread_local! {
+    /// Makes the monitors of this thread ignore [`Affected`], so that a test can compare their results.
+    pub(crate) static EVALUATES_EVERY_STEP: std::cell::Cell<bool> = const { std::cell::Cell::new(false) };
+}
+
 /// An occasion of a promise that has not been kept yet.
 #[derive(Debug, Clone, Copy)]
 struct Pending {
@@ -154,6 +160,8 @@ impl Monitor {
             );
         }
 
+        #[cfg(test)]
+        let affected = if EVALUATES_EVERY_STEP.get() { Affected::All } else { affected };
         if affected == Affected::None { Ok(()) } else { self.evaluate(world, affected) }
     }
 

@@ -42,6 +42,13 @@ impl Affected {
     }
 }
 
+impl Process {
+    /// Whether it has begun to write a row of its own since its tip last rose.
+    pub(in crate::oracles::promises) fn has_tried_to_seal(&self) -> bool {
+        self.sealing_at.is_some_and(|at| at > self.tip_rose_at)
+    }
+}
+
 impl Facts {
     #[inline(always)]
     pub(in crate::oracles::promises) fn stepped(&mut self, step: &Step<'_>, changed: Changed) -> Affected {
@@ -264,14 +271,18 @@ impl Facts {
         let is_ready = has_caught_up && stands_by;
         let lease = if has_turned { self.lease_of(node) } else { process.lease };
 
+        let had_tried_to_seal = process.has_tried_to_seal();
         if node.issuance().is_some_and(|issuance| issuance.sealing_row().is_some()) {
             self.hosts[step.host.0].process.sealing_at = Some(self.now);
         }
 
+        // The deadline of a standstill applies to an issuer once it has met its bad disk, which changes nothing else.
         let process = self.process(step.host);
+        let has_met_bad_disk =
+            self.hosts[step.host.0].has_unwritable_disk && process.has_tried_to_seal() && !had_tried_to_seal;
         let affected = if (has_caught_up, is_ready) != (process.has_caught_up, process.is_ready) {
             Affected::All
-        } else if lease != process.lease {
+        } else if lease != process.lease || has_met_bad_disk {
             Affected::Only(Subsystem::Issuance)
         } else {
             return Affected::None;

@@ -391,8 +391,7 @@ fn standstill_reported(facts: &Facts, host: HostIx) -> Option<Due> {
     // write, and a new issuer or one without a majority has tried none.
     let state = &facts.hosts[host.0];
     let window = facts.settings.window();
-    let has_tried_to_seal = process.sealing_at.is_some_and(|at| at > process.tip_rose_at);
-    let is_blocked = (state.has_unwritable_disk && has_tried_to_seal) || process.is_issuance_paused;
+    let is_blocked = (state.has_unwritable_disk && process.has_tried_to_seal()) || process.is_issuance_paused;
     let has_sealed_tip = process.sealed_at.is_some_and(|at| at.after(window) >= process.tip_rose_at);
     let was_blocked_at_once = state.changed_at <= process.tip_rose_at.after(window);
     if process.lease.is_issuer && !(is_blocked && has_sealed_tip && was_blocked_at_once) {
