@@ -10,6 +10,7 @@ const IGNORED: &[(&str, Option<&str>)] = &[
     ("sim/examples/shop/on_sim.rs", Some("selected shop::a_retry ")),
     ("sim/examples/shop/on_turmoil.rs", Some("selected shop::a_retry ")),
     ("sim/host/src/fs/journal/tests/real_ext4.rs", Some("selected real_ext4 ")),
+    ("sim/src/model/clients/tests/etcd.rs", Some("selected public_histories ")),
     ("sim/examples/raft/kills.rs", Some("--test kills -- --ignored")),
     ("sim/host/tests/proof.rs", None),
     ("sim/tests/command.rs", None),

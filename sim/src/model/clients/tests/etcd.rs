@@ -39,8 +39,8 @@ fn parse(log: &str) -> Vec<Entry> {
     history
 }
 
-#[tier::nightly]
 #[test]
+#[ignore = "runs in `.ci/nightly histories`, which downloads its data"]
 fn public_histories_get_their_published_verdicts() {
     let folder = std::env::var_os("FIREDRILL_TEST_HISTORIES").expect("`.ci/histories` makes the folder");
     let folder = PathBuf::from(folder);
