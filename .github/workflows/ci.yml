@@ -91,7 +91,7 @@ jobs:
           SHARD: ${{ matrix.shard }}
         run: |
           if [ "$SHARD" = tests ]; then
-            .ci/nightly tests
+            NIGHTLY_DAYS=1 .ci/nightly tests
           else
             .ci/nightly --list | grep -vx tests | split --number="r/$SHARD/3" | xargs .ci/nightly
           fi
