@@ -17,8 +17,12 @@ const WITHOUT_EFFECT: &str = "oracles.off.checked = 'no fault has to have an eff
 #[test]
 fn subject() {
     let is_defective = std::env::var_os("IS_DEFECTIVE").is_some();
-    let seeds = if std::env::var_os("ONLY_KEPT").is_some() || !is_defective { 3..4 } else { 0..20 };
-    shop(!is_defective).scenario(WITHOUT_EFFECT).fuzz(seeds);
+    let is_only_kept = std::env::var_os("ONLY_KEPT").is_some();
+    let seeds = if is_only_kept || !is_defective { 3..4 } else { 0..20 };
+
+    // Short reads cannot expose the defect, so with them only a kept drill can fail, whatever a seed generates.
+    let faults = if is_only_kept { "fuzz.faults = ['short_reads']" } else { "" };
+    shop(!is_defective).scenario(&format!("{WITHOUT_EFFECT}\n{faults}")).fuzz(seeds);
 }
 
 /// A copy of the binary in a folder of its own, so that its findings are there, too.
