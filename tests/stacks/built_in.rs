@@ -22,11 +22,14 @@ const JOBS: &str = "[jobs]\nsubmit = 'echo {id} >>jobs.txt'\ncount = 'cat jobs.t
 #[tier::ci]
 #[test]
 fn each_planted_bug_of_the_notes_fails_its_check() {
-    for (bug, check) in [
+    let bugs = [
         ("lost", "acknowledged writes last"),
         ("half", "an unacknowledged write is whole or absent"),
         ("double", "no write appears twice"),
-    ] {
+    ];
+    let played = if tier::is_nightly!() { bugs.len() } else { 1 };
+
+    for (bug, check) in &bugs[..played] {
         let report = notes(bug).json("fuzz stack.toml --faults reset --seeds 0..7 --shrink-for 0s", 1);
         assert_has(&report["failures"], &format!("check on visit: {check}"));
     }

@@ -8,7 +8,7 @@ use super::{IDLE, Stack, answers_before_it_syncs, assert_has};
 const CONTROLS: &str = "testing whether the checks notice";
 const DETERMINISM: &str = "testing whether a run repeats";
 
-#[tier::ci]
+#[tier::nightly]
 #[test]
 fn a_stack_that_passes_fits_one_screen_and_verbose_has_the_rest() {
     let stack = notes("");
@@ -64,7 +64,7 @@ fn a_finding_comes_first_with_its_story_and_replaces_no_file_of_the_user() {
     assert!(!again.contains(path), "{again}");
 }
 
-#[tier::ci]
+#[tier::nightly]
 #[test]
 fn the_first_finding_gets_its_story_although_the_time_for_shrinking_is_over() {
     let stack = notes("lost");

@@ -264,7 +264,7 @@ fn the_report_counts_the_pairs_of_faults_that_shards_have_tried() {
     );
 }
 
-#[tier::ci]
+#[tier::nightly]
 #[test]
 fn an_aged_system_is_crashed_in_its_first_compaction_and_the_drill_replays_without_a_snapshot() {
     let stack = journal("broken", "");

@@ -114,7 +114,7 @@ fn a_dependency_may_take_minutes_and_its_cell_shows_that() {
     assert_has(&text.into(), "4 minutes after deploy (store)");
 }
 
-#[tier::ci]
+#[tier::nightly]
 #[test]
 fn a_campaign_needs_no_check_to_find_it_and_its_finding_is_stale_once_nobody_asks() {
     let stack = shop("store", "app gives-up", "load", &format!("{SOON}[fuzz]\ntargets = ['store']\n"));

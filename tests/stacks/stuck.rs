@@ -27,7 +27,7 @@ fn seeds(list: &Value) -> Vec<u64> {
     list.as_array().into_iter().flatten().filter_map(Value::as_u64).collect()
 }
 
-#[tier::ci]
+#[tier::nightly]
 #[test]
 fn once_a_stuck_stack_is_familiar_later_drills_are_only_suspected_with_any_number_of_jobs() {
     // It needs a quarter of an hour after a graceful stop, and never comes back after a power loss.

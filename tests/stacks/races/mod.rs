@@ -35,7 +35,7 @@ fn warnings(run: &Value) -> String {
     run["basis"]["skipped"].to_string()
 }
 
-#[tier::ci]
+#[tier::nightly]
 #[test]
 fn a_round_finds_each_kind_of_race_once() {
     let bugs = "lost-update check-then-insert limit write-skew stale-fill deadlock";

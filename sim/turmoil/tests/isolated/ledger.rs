@@ -145,7 +145,7 @@ fn ledger(bug: Bug) -> Drill {
     test.barriers(barriers!(Checked))
 }
 
-#[tier::ci]
+#[tier::nightly]
 #[test]
 fn campaigns_find_them_and_pass_the_correct_ledger() {
     let campaign = |bug, faults: &[&str]| ledger(bug).faults(faults).fuzz(0..60);

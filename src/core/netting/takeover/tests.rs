@@ -294,7 +294,9 @@ fn a_node_that_cannot_commit_keeps_its_scopes_but_is_not_added() {
 #[tier::ci]
 #[test]
 fn the_list_comes_to_rest_under_any_steady_fault_and_is_whole_again_afterwards() {
-    for seed in 0..200 {
+    let seeds = if tier::is_nightly!() { 200 } else { 50 };
+
+    for seed in 0..seeds {
         let mut rng = Seed::from_u64(seed).rng();
         let nodes = usize::try_from(rng.between(2, 6)).unwrap();
         let mut cluster = Cluster::forwarding(nodes);
