@@ -296,3 +296,53 @@ fn a_pattern_may_name_the_function_of_a_crash_and_may_be_masked() {
     }
     assert_eq!(ruling(Evidence::Violation(breach), "stays_up"), FAILS, "the rest of the run was not checked");
 }
+
+#[test]
+fn an_accepted_check_excuses_only_failures_with_the_same_first_error() {
+    let identity = "check on shop: orders";
+    let with_error = add_first_error(identity, "pool exhausted");
+    let accepted_with_error = with_first_error(&with_error);
+    let accepted_without_error = with_first_error(identity);
+
+    assert_eq!(accepted_with_error, "check on shop: orders [first error: pool exhausted]");
+    assert_eq!(accepted_without_error, "check on shop: orders [first error: none]");
+
+    let patterns = [identity, &accepted_with_error, &accepted_without_error];
+    for (first_error, expected) in [
+        (Some("pool exhausted"), [true, true, false]),
+        (Some("disk full"), [true, false, false]),
+        (None, [true, false, true]),
+    ] {
+        let breach =
+            Breach { rule: "check", kind: "shop", message: "orders", first_error, ..Breach::default() };
+        let matched = patterns.map(|pattern| pattern::matches(pattern, &breach, &[]));
+
+        assert_eq!(matched, expected, "{first_error:?}");
+    }
+}
+
+#[test]
+fn an_entry_with_a_request_excuses_only_failures_of_that_request() {
+    let identity = add_request("check on visit: writes last", "POST /notes", "title");
+    let any_symptom = narrowed("check on visit: writes last [first error: none]", "POST /notes");
+    let any_check = narrowed("check on visit", "POST /notes, title");
+
+    assert_eq!(identity, "check on visit: writes last [request: POST /notes, title]");
+    assert_eq!(any_symptom, "check on visit: writes last [request: POST /notes]");
+    assert_eq!(any_check, "check on visit: [request: POST /notes, title]");
+    assert_eq!(with_first_error(&identity), identity);
+
+    let patterns = [&identity, &any_symptom, &any_check];
+    for (request, expected) in [
+        (Some(("POST /notes", "title")), [true, true, true]),
+        (Some(("POST /notes", "body")), [false, true, false]),
+        (Some(("POST /notes/*/tags", "title")), [false, false, false]),
+        (None, [false, false, false]),
+    ] {
+        let breach =
+            Breach { rule: "check", kind: "visit", message: "writes last", request, ..Breach::default() };
+        let matched = patterns.map(|pattern| pattern::matches(pattern, &breach, &[]));
+
+        assert_eq!(matched, expected, "{request:?}");
+    }
+}
