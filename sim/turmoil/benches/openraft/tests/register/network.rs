@@ -30,6 +30,7 @@ pub struct Peer {
 }
 
 impl Peer {
+    #[expect(clippy::result_large_err, reason = "`RaftNetwork` dictates the error type")]
     async fn ask<T, E>(&self, request: Request) -> RpcResult<T, E>
     where
         E: Error,
