@@ -10,7 +10,7 @@ use std::task::{Poll, Waker};
 
 use firedrill_driver::Disk;
 use firedrill_world::crash::{self, Change, Draws, Fate, File as _, Guarantees, Moment, SECTOR};
-use firedrill_world::{DiskHealth, Duration, FaultId, HostIx, Seed};
+use firedrill_world::{DiskHealth, Duration, FaultId, HostIx, Instant, Seed};
 
 use crate::world::SharedWorld;
 
@@ -22,6 +22,10 @@ pub(crate) struct Drive {
     health: DiskHealth,
     /// The fault that has set `health`.
     fault: Option<FaultId>,
+    /// When the last call that the disk has begun returns.
+    busy_until: Instant,
+    /// What `busy_until` was when `health` last changed.
+    pub(crate) delayed_until: Instant,
     /// The task that waits for a stalled disk.
     stalled: Option<Waker>,
     files: BTreeMap<Inode, File>,
@@ -84,6 +88,8 @@ impl Drive {
         Self {
             health,
             fault: None,
+            busy_until: Instant::ZERO,
+            delayed_until: Instant::ZERO,
             stalled: None,
             files: BTreeMap::new(),
             names: BTreeMap::new(),
@@ -102,6 +108,7 @@ impl Drive {
         let was_lying = self.is_lying();
         self.health = health;
         self.fault = Some(fault);
+        self.delayed_until = self.busy_until;
 
         // The disk has reported these changes as synced. Once the fault is over, a power loss must not take them back.
         if was_lying && !self.is_lying() {
@@ -234,6 +241,13 @@ impl SimulatedDisk {
         .await
     }
 
+    async fn work_for(&self, latency: Duration) {
+        let until = self.world.lock().now.after(latency);
+        self.with_drive(|drive| drive.busy_until = until);
+
+        self.world.sleep(self.host, latency).await;
+    }
+
     /// Waits for as long as a sync takes. Returns false if the disk only pretends to have synced.
     async fn flush(&self) -> bool {
         let latency = self.wait_while_stalled().await;
@@ -241,7 +255,7 @@ impl SimulatedDisk {
             self.mark_fault();
         }
 
-        self.world.sleep(self.host, latency).await;
+        self.work_for(latency).await;
 
         // The disk may have stalled during the sleep.
         self.wait_while_stalled().await;
@@ -276,7 +290,7 @@ impl Disk for SimulatedDisk {
 
         // The error takes time, or a machine that retries at once would keep simulated time from advancing.
         let latency = self.wait_while_stalled().await;
-        self.world.sleep(self.host, latency).await;
+        self.work_for(latency).await;
         Err(ErrorKind::StorageFull.into())
     }
 

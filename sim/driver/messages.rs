@@ -204,6 +204,12 @@ impl<M: Machine> Messages<M> {
         }
     }
 
+    /// When the last reordered message is due.
+    pub(crate) fn delayed_until(&self) -> Instant {
+        let last_parcels = self.inboxes.iter().filter_map(VecDeque::back);
+        last_parcels.map(|parcel| parcel.passage.ended).fold(Instant::ZERO, Instant::max)
+    }
+
     pub(crate) fn has_due(&self, now: Instant, host: HostIx) -> bool {
         self.inboxes[host.0].front().is_some_and(|parcel| parcel.passage.ended <= now)
     }

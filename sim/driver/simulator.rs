@@ -262,6 +262,13 @@ impl<M: Machine + 'static> Simulator<M> for Turmoil<M> {
         self.world.lock().now
     }
 
+    fn delayed_until(&self) -> Instant {
+        let world = self.world.lock();
+        let messages = world.tcp.links.delayed_until().max(self.bench.borrow().messages.delayed_until());
+
+        world.hosts.iter().map(|host| host.drive.delayed_until).fold(messages, Instant::max)
+    }
+
     fn state(&self, host: HostIx) -> HostState {
         if !self.processes.get(host.0).is_some_and(|process| process.is_up) {
             HostState::Down

@@ -174,3 +174,16 @@ fn a_write_that_outlasts_its_slow_disk_is_no_failure_to_recover() {
     let slow = "time_limit = '1s'\nnodes.count = 1\nstep = [{ at = '100ms', disk = { target = 'a', latency = '8s' }, for = '800ms' }]";
     assert_eq!(play(&read(slow).unwrap()).failure(), None);
 }
+
+#[test]
+fn a_backlog_extends_the_time_for_recovery_only_by_what_is_left_of_it() {
+    let recovers_within = |time_limit: &str| {
+        let step = "{ at = '100ms', disk = { target = 'a', latency = '8s' }, for = '800ms' }";
+        let text = format!("time_limit = '{time_limit}'\nnodes.count = 1\nstep = [{step}]");
+        play(&read(&text).unwrap()).recovers_within_us
+    };
+
+    // The last slow write ends between 8.1 s and 8.9 s, and the store allows itself 5 s.
+    assert!((9_100_000..=9_900_000).contains(&recovers_within("4s")));
+    assert_eq!(recovers_within("10s"), 5_000_000);
+}

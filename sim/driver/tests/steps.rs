@@ -41,6 +41,28 @@ fn a_fault_has_the_same_effect_on_both_engines() {
     command(&["run", &harmless, "--engine", "turmoil"], 1);
 }
 
+/// Each of these leaves a backlog that takes far longer than `settle_within` to clear.
+#[test]
+fn the_backlog_of_a_fault_is_no_failure_to_recover() {
+    let faults = [
+        "link = { from = 'a', to = 'b', bandwidth = '1kB/s' }",
+        "link = { from = 'a', to = 'b', latency = '15s' }",
+        "link = { from = 'a', to = 'b', latency = '1500ms', reorder = '100%' }",
+    ];
+
+    for fault in faults {
+        let text = format!(
+            "nodes.count = 2
+             liveness.settle_within = '4s'
+             step = [{{ at = '1s', {fault}, for = '4500ms' }}]"
+        );
+        let file = scenario("backlog", &text);
+        for engine in ["event", "turmoil"] {
+            command(&["run", &file, "--engine", engine], 0);
+        }
+    }
+}
+
 #[test]
 fn corrupt_bytes_cost_a_connection_and_never_reach_a_machine() {
     let text = "step = [{ at = '2s', corrupt_frames = { from = 'a', to = 'b', rate = '100%' }, for = '2s' }]

@@ -30,6 +30,8 @@ pub struct Disk<R> {
     /// How many of `pending`, from the front, have a completion under way.
     under_way: usize,
     last_completion: Instant,
+    /// When the last write completes that began before `health` changed.
+    pub(crate) delayed_until: Instant,
     health: DiskHealth,
     /// Which fault made it so.
     fault: Option<FaultId>,
@@ -48,6 +50,7 @@ impl<R> Disk<R> {
             pending: VecDeque::new(),
             under_way: 0,
             last_completion: Instant::ZERO,
+            delayed_until: Instant::ZERO,
             health,
             fault: None,
             rng,
@@ -110,6 +113,7 @@ impl<R> Disk<R> {
     /// Changes the health; the completions now due of writes that waited.
     pub fn set_health(&mut self, now: Instant, health: DiskHealth, fault: Option<FaultId>) -> Vec<Instant> {
         (self.health, self.fault) = (health, fault);
+        self.delayed_until = self.last_completion;
         self.sync();
         std::iter::from_fn(|| self.next_completion(now)).collect()
     }

@@ -165,6 +165,10 @@ pub struct Network<T> {
     blocked_pairs: usize,
     /// Sieves in place on all links: with none, nobody asks for the kind of a frame.
     sieves: usize,
+    /// The latest arrival of a reordered frame on any link.
+    last_reordered_arrival: Instant,
+    /// The latest arrival of a message that was sent before the rules of its link changed.
+    delayed_until: Instant,
 }
 
 impl<T> Network<T> {
@@ -178,7 +182,15 @@ impl<T> Network<T> {
             rng: None,
             faults: None,
         };
-        Self { hosts, links: (0..hosts * hosts).map(|_| link()).collect(), seed, blocked_pairs: 0, sieves: 0 }
+        Self {
+            hosts,
+            links: (0..hosts * hosts).map(|_| link()).collect(),
+            seed,
+            blocked_pairs: 0,
+            sieves: 0,
+            last_reordered_arrival: Instant::ZERO,
+            delayed_until: Instant::ZERO,
+        }
     }
 
     /// Decides about one message that `from` sends to `to` now; `frame_bytes` is `None` for what is no frame.
@@ -239,6 +251,7 @@ impl<T> Network<T> {
             changed(log);
             let most = rules.latency_max_us.saturating_mul(REORDER_LATENCIES_MAX);
             at = at.after(Duration::from_micros(rng.between(0, most)));
+            self.last_reordered_arrival = self.last_reordered_arrival.max(at);
         } else {
             at = next(link.last_arrival, at);
             link.last_arrival = at;
@@ -347,6 +360,15 @@ impl<T> Network<T> {
         let times_differ = rules.times_differ(&self.links[index].rules);
         self.links[index].rules = rules;
         self.faults(from, to).rules = Some((fault, times_differ));
+
+        let last_arrival = self.links[index].last_arrival.max(self.last_reordered_arrival);
+        self.delayed_until = self.delayed_until.max(last_arrival);
+    }
+
+    /// When the last message arrives that was sent under earlier rules. New rules do not speed it up, and later messages wait behind it.
+    #[doc(hidden)]
+    pub const fn delayed_until(&self) -> Instant {
+        self.delayed_until
     }
 
     /// Flips a bit in so many frames of a million from now on.

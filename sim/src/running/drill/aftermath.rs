@@ -44,6 +44,7 @@ pub(super) fn after_the_drill<'s, S: System>(
     let now = cluster.now();
     cluster.end_drill();
     phases.drill_end = Some(now);
+    phases.within = phases.within.saturating_add(cluster.allow_for_backlog());
     cluster.tell(None, EventKind::Phase, || {
         "the drill is over: faults end, and the system has to recover".to_owned()
     });

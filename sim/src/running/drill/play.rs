@@ -19,7 +19,7 @@ use super::settings::Settings;
 use super::simulated::{DISK, Simulated, record};
 use crate::model::file::{Problems, Report};
 use crate::model::record::{BrokenRule, Record};
-use crate::model::scenario::{DrillSpec, NO_PANIC, Start, Step, Trigger, VerbId, Window, shared_luck};
+use crate::model::scenario::{DrillSpec, NO_PANIC, Trigger, Window, shared_luck};
 use crate::model::text::say::time;
 use crate::model::verdict::Waivers;
 use crate::running::inspect::{Aim, Evidence, Inspector, Look, Moment, Repair};
@@ -355,22 +355,7 @@ fn caught<T>(action: impl FnOnce() -> T) -> Result<T, Box<BrokenRule>> {
 /// How long a cluster may take to recover. A client that waits for an answer that was lost asks nobody else before its patience
 /// ends, and the next one has to have time to answer.
 fn recovers_within<S: System>(scenario: &DrillSpec) -> Duration {
-    let usual = scenario.settle_within.unwrap_or_else(S::settles_within).max(scenario.clients.patience * 2);
-    if S::linux().is_some() {
-        return usual;
-    }
-
-    // A write that a slow disk has begun goes on after that fault, and later writes wait for it.
-    let overhang = |step: &Step<_>| {
-        let latency = step.action.args.duration("latency")?;
-        let left = match (&step.start, step.lasts, step.every) {
-            (Start::At(at), Some(lasts), None) => scenario.time_limit.saturating_sub(*at + lasts),
-            _ => Duration::ZERO,
-        };
-        Some(latency.saturating_sub(left))
-    };
-    let slow_disks = scenario.steps.iter().filter(|step| step.action.does(VerbId::Disk));
-    usual.saturating_add(slow_disks.filter_map(overhang).max().unwrap_or_default())
+    scenario.settle_within.unwrap_or_else(S::settles_within).max(scenario.clients.patience * 2)
 }
 
 impl Phases {
@@ -381,9 +366,14 @@ impl Phases {
 
 /// More inputs than a cluster that comes to rest ever handles.
 fn inputs_max<S: System>(scenario: &DrillSpec) -> u64 {
-    const A_SECOND: u64 = 20_000;
     let within = recovers_within::<S>(scenario).max(scenario.slow_recovery_limit().unwrap_or_default());
-    (scenario.time_limit + within * 2).as_secs().max(1) * scenario.hosts.len() as u64 * A_SECOND
+    inputs_in((scenario.time_limit + within * 2).max(Duration::from_secs(1)), scenario)
+}
+
+/// How many inputs the hosts may handle in this time.
+pub(super) fn inputs_in(time: Duration, scenario: &DrillSpec) -> u64 {
+    const A_SECOND: u64 = 20_000;
+    time.as_secs().saturating_mul(scenario.hosts.len() as u64 * A_SECOND)
 }
 
 /// Checks what only the system can check: its configuration.

@@ -14,6 +14,7 @@ use super::hold::Hold;
 use super::levers::{Levers as _, Run};
 use super::nodes::Nodes;
 use super::options::Options;
+use super::play::inputs_in;
 use super::settings::Settings;
 use super::traffic::Traffic;
 use super::watch::Watch;
@@ -334,7 +335,7 @@ impl<'s, S: System> Simulated<'s, S> {
             let name = self.scenario.name_of(host).to_owned();
             let fact = format!("{name} sets its timer to the instant at which it just fired");
             self.break_off(TIME_GOES_ON.broken(self.now(), fact).by(host));
-        } else if self.options.inputs_max.is_some_and(|most| self.watch.inputs > most) {
+        } else if self.options.inputs_max.is_some_and(|most| self.watch.exceeds(most)) {
             let fact = format!(
                 "{} inputs were handled without the cluster coming to rest: a livelock",
                 self.watch.inputs
@@ -545,6 +546,14 @@ impl<'s, S: System> Simulated<'s, S> {
         let Self { events: Events { expectations, .. }, scenario, words, sim, .. } = self;
         expectations.end_drill(now, &Nodes { scenario, words, sim });
         self.events.tell_decisions(self.now());
+    }
+
+    /// Returns how long messages and writes are still delayed by faults that have ended, and raises the limit of inputs for that time.
+    /// A slow link can take minutes to deliver its backlog, which is not the fault of the nodes.
+    pub(super) fn allow_for_backlog(&mut self) -> Duration {
+        let backlog = self.sim.delayed_until().since(self.now());
+        self.watch.extra_inputs = inputs_in(backlog, self.scenario);
+        backlog
     }
 
     /// Holds expectations about nodes against what those hold for true now.

@@ -38,6 +38,8 @@ pub(super) struct Watch<M: Machine> {
     /// Who was woken and wants to be woken at that very moment again.
     pub(super) stuck: Option<HostIx>,
     pub(super) inputs: u64,
+    /// How many inputs the run may handle beyond its limit, because it has to wait for a backlog.
+    pub(super) extra_inputs: u64,
     /// Every input, where that is asked for.
     pub(super) trail: Trail,
     digest: Xxh3,
@@ -71,6 +73,7 @@ impl<M: Machine> Watch<M> {
             refused: BTreeSet::new(),
             stuck: None,
             inputs: 0,
+            extra_inputs: 0,
             trail: Trail::new(marks),
             digest: Xxh3::new(),
             pulse,
@@ -85,6 +88,10 @@ impl<M: Machine> Watch<M> {
             self.digest.update(fingerprint.as_bytes());
         }
         self.reports.push((self.events.len(), host, report.clone()));
+    }
+
+    pub(super) const fn exceeds(&self, inputs_max: u64) -> bool {
+        self.inputs > inputs_max.saturating_add(self.extra_inputs)
     }
 
     pub(super) fn digest(&self) -> u64 {

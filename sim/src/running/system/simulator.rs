@@ -33,6 +33,7 @@ pub struct Plan<'a, M: Machine> {
 #[doc(hidden)]
 pub trait Simulator<M: Machine> {
     fn now(&self) -> Instant;
+    fn delayed_until(&self) -> Instant;
     fn state(&self, host: HostIx) -> HostState;
     fn machine(&self, host: HostIx) -> Option<&M>;
     fn clock(&self, host: HostIx) -> Option<Now>;
@@ -102,6 +103,10 @@ impl<M: Machine> Simulation<M> {
 
     pub(crate) fn now(&self) -> Instant {
         either!(self, now())
+    }
+
+    pub(crate) fn delayed_until(&self) -> Instant {
+        either!(self, delayed_until())
     }
 
     pub(crate) fn state(&self, host: HostIx) -> HostState {

@@ -219,6 +219,12 @@ impl<M: Uses<S>, S: Service> Sim<M, S> {
         self.now
     }
 
+    /// When the last message arrives, or the last write completes, that a fault has slowed down. That can be long after the fault has ended.
+    #[doc(hidden)]
+    pub fn delayed_until(&self) -> Instant {
+        self.hosts.iter().map(|host| host.disk.delayed_until).fold(self.net.delayed_until(), Instant::max)
+    }
+
     /// Who handles what right now: after a panic, the machine that it came from.
     pub const fn handling(&self) -> Option<(HostIx, Trigger)> {
         self.handling
