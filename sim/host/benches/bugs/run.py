@@ -71,16 +71,17 @@ def fuzz(command: list[str], folder: Path, seconds: float, shrinks: bool) -> tup
     return json.loads(report.read_text()), used
 
 
-def play(firedrill: str, drill: Path, *flags: str) -> tuple[int, str]:
+def play(firedrill: str, drill: Path) -> tuple[int, str]:
     """The exit code and the output of a drill. The output is also kept beside it, to be read against the report."""
-    run = subprocess.run([firedrill, "run", drill, *flags], cwd=HERE, capture_output=True, text=True, check=False)
+    # Signatures refer to the timeline, the logs and the broken rule, which the short report of a stack omits.
+    command = [firedrill, "run", str(drill), "--verbose"]
+    run = subprocess.run(command, cwd=HERE, capture_output=True, text=True, check=False)
     drill.with_suffix(".txt").write_text(run.stdout + run.stderr)
     return run.returncode, run.stdout
 
 
 def shows_bug(firedrill: str, bug: dict[str, Any], finding: Path) -> bool:
-    # A library leaves its trace in the application's log, most of which the short timeline omits.
-    _, output = play(firedrill, finding, *(["--verbose"] if bug["is_library"] else []))
+    _, output = play(firedrill, finding)
     return re.search(bug["signature"], output) is not None
 
 
