@@ -91,4 +91,5 @@ def takeover() -> None:
 
 
 if __name__ == "__main__":
-    {"watch": watch, "takeover": takeover}[sys.argv[1]]()
+    # tests/live/containers/failover.toml calls `agree`.
+    {"watch": watch, "agree": agree, "takeover": takeover}[sys.argv[1]]()
