@@ -109,7 +109,7 @@ fn a_restart_empties_tmpfs_and_keeps_the_rest() {
 #[tier::needs(busybox)]
 #[test]
 fn the_first_process_adopts_orphans_and_gets_only_signals_that_it_handles() {
-    let text = "trap 'echo = stopped; exit' USR1; kill -TERM 1; kill -KILL 1
+    let text = "trap 'echo = stopped; exit' USR1; kill -TERM 1; kill -KILL 1; kill -STOP 1
         (sh -c 'sleep 0.1; echo = $(grep PPid /proc/$$/status) >/proc/1/fd/1' >/dev/null &)
         sleep 100 & wait";
     let steps = "[[step]]\nat = '2s'\nstop = 'box'\n[[step]]\nat = '3s'\nrestart = 'box'";
@@ -118,6 +118,15 @@ fn the_first_process_adopts_orphans_and_gets_only_signals_that_it_handles() {
 
     let daemon = script("sleep 100 &", "").with_image(&json!({}), "");
     assert_has(&daemon.run(3)["violation"], "box exits with code 0");
+}
+
+#[tier::needs(busybox)]
+#[test]
+fn a_hang_suspends_the_first_process_too() {
+    // The shell waits in `read`, because a stopped child would also hold it up.
+    let text = "mkfifo /idle; exec 3<>/idle; while :; do read -t 1 <&3 || echo = works; done";
+    let run = script(text, "[[step]]\nat = '2500ms'\nhang = 'box'").with_image(&json!({}), "").run(0);
+    assert_eq!(printed(&run), ["0 box works", "1 box works", "2 box works"]);
 }
 
 #[tier::needs(busybox)]

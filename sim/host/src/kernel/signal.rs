@@ -186,9 +186,15 @@ impl Kernel {
     }
 
     /// The first process of a container gets only the signals that it handles. Those of a crash stay fatal, so that they name it.
-    fn disposition(&self, pid: Pid, signal: i32) -> Disposition {
-        let disposition = self.processes[&pid].actions.disposition(signal);
-        let is_immune = pid == super::process::INIT && bit(signal) & super::crashes::CRASH_SIGNALS == 0;
+    /// As on Linux, it cannot ignore a `SIGKILL` or `SIGSTOP` from outside the container, whose sender has the process id 0.
+    fn disposition(&self, pid: Pid, info: &SigInfo) -> Disposition {
+        let disposition = self.processes[&pid].actions.disposition(info.signal);
+
+        let is_from_outside = info.code == libc::SI_USER && info.fields[0] as Pid == 0;
+        let is_forced = is_from_outside && bit(info.signal) & UNBLOCKABLE != 0;
+        let is_crash = bit(info.signal) & super::crashes::CRASH_SIGNALS != 0;
+        let is_immune = pid == super::process::INIT && !is_forced && !is_crash;
+
         if is_immune && disposition != Disposition::Handle { Disposition::Ignore } else { disposition }
     }
 
@@ -210,7 +216,7 @@ impl Kernel {
         let is_kept = to.or(process.threads.first().copied()).is_some_and(|tid| !is_open(&tid));
         let is_taken_now =
             process.threads.iter().any(is_open) && (process.life != Life::Stopped || signal == libc::SIGKILL);
-        match self.disposition(pid, signal) {
+        match self.disposition(pid, &info) {
             Disposition::Ignore if !is_kept => return,
             Disposition::Terminate if is_taken_now => return self.kill(pid, Death::Signal(signal, None)),
             Disposition::Ignore | Disposition::Terminate | Disposition::Stop | Disposition::Handle => {}
@@ -369,7 +375,7 @@ impl Kernel {
         if let Some(trace) = &mut self.trace {
             trace.signal(self.clock.now(), self.current.tid, &info);
         }
-        match self.disposition(self.current.pid, info.signal) {
+        match self.disposition(self.current.pid, &info) {
             Disposition::Ignore => {}
             Disposition::Handle => self.enter_handler(info, 0),
             Disposition::Terminate => self.kill(self.current.pid, Death::Signal(info.signal, None)),
