@@ -46,3 +46,9 @@ pub(super) struct Phases {
     /// How long it took.
     pub(super) recovered: Option<Duration>,
 }
+
+/// How many inputs the hosts may handle in this time before a run counts as a livelock.
+pub(super) const fn inputs_in(time: Duration, hosts: usize) -> u64 {
+    const PER_HOST_AND_SECOND: u64 = 20_000;
+    time.as_secs().saturating_mul(hosts as u64 * PER_HOST_AND_SECOND)
+}

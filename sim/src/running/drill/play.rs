@@ -14,7 +14,7 @@ use super::branch::Branch;
 use super::conductor::{Conductor, Script};
 use super::first_start::set_up_with_faults;
 use super::levers::{Levers, Run};
-use super::options::{Options, Phases};
+use super::options::{Options, Phases, inputs_in};
 use super::settings::Settings;
 use super::simulated::{DISK, Simulated, record};
 use crate::model::file::{Problems, Report};
@@ -367,13 +367,7 @@ impl Phases {
 /// More inputs than a cluster that comes to rest ever handles.
 fn inputs_max<S: System>(scenario: &DrillSpec) -> u64 {
     let within = recovers_within::<S>(scenario).max(scenario.slow_recovery_limit().unwrap_or_default());
-    inputs_in((scenario.time_limit + within * 2).max(Duration::from_secs(1)), scenario)
-}
-
-/// How many inputs the hosts may handle in this time.
-pub(super) fn inputs_in(time: Duration, scenario: &DrillSpec) -> u64 {
-    const A_SECOND: u64 = 20_000;
-    time.as_secs().saturating_mul(scenario.hosts.len() as u64 * A_SECOND)
+    inputs_in((scenario.time_limit + within * 2).max(Duration::from_secs(1)), scenario.hosts.len())
 }
 
 /// Checks what only the system can check: its configuration.

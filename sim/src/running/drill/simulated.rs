@@ -13,8 +13,7 @@ use super::expect::{Demand as _, Witnesses as _};
 use super::hold::Hold;
 use super::levers::{Levers as _, Run};
 use super::nodes::Nodes;
-use super::options::Options;
-use super::play::inputs_in;
+use super::options::{Options, inputs_in};
 use super::settings::Settings;
 use super::traffic::Traffic;
 use super::watch::Watch;
@@ -552,7 +551,7 @@ impl<'s, S: System> Simulated<'s, S> {
     /// A slow link can take minutes to deliver its backlog, which is not the fault of the nodes.
     pub(super) fn allow_for_backlog(&mut self) -> Duration {
         let backlog = self.sim.delayed_until().since(self.now());
-        self.watch.extra_inputs = inputs_in(backlog, self.scenario);
+        self.watch.extra_inputs = inputs_in(backlog, self.scenario.hosts.len());
         backlog
     }
 
