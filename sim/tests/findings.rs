@@ -169,21 +169,40 @@ fn every_random_drill_can_be_kept_as_a_file_and_a_single_node_gets_no_partition(
     }
 }
 
+/// A drill whose last slow write ends between 8.1 s and 8.9 s.
+fn slow_disk(time_limit: &str) -> DrillSpec {
+    let step = "{ at = '100ms', disk = { target = 'a', latency = '8s' }, for = '800ms' }";
+    read(&format!("time_limit = '{time_limit}'\nnodes.count = 1\nstep = [{step}]")).unwrap()
+}
+
 #[test]
 fn a_write_that_outlasts_its_slow_disk_is_no_failure_to_recover() {
-    let slow = "time_limit = '1s'\nnodes.count = 1\nstep = [{ at = '100ms', disk = { target = 'a', latency = '8s' }, for = '800ms' }]";
-    assert_eq!(play(&read(slow).unwrap()).failure(), None);
+    assert_eq!(play(&slow_disk("1s")).failure(), None);
 }
 
 #[test]
 fn a_backlog_extends_the_time_for_recovery_only_by_what_is_left_of_it() {
-    let recovers_within = |time_limit: &str| {
-        let step = "{ at = '100ms', disk = { target = 'a', latency = '8s' }, for = '800ms' }";
-        let text = format!("time_limit = '{time_limit}'\nnodes.count = 1\nstep = [{step}]");
-        play(&read(&text).unwrap()).recovers_within_us
+    // The store allows itself 5 s.
+    assert!((9_100_000..=9_900_000).contains(&play(&slow_disk("4s")).recovers_within_us));
+    assert_eq!(play(&slow_disk("10s")).recovers_within_us, 5_000_000);
+}
+
+#[test]
+fn the_inputs_during_a_backlog_are_no_livelock() {
+    // When the run fails under the highest limit of inputs that it exceeds.
+    let last_livelock_us = |scenario: &DrillSpec| {
+        let livelock = |inputs_max: u64| {
+            let options = Options { inputs_max: Some(inputs_max), ..Options::default() };
+            run_drill(&Store, scenario, options).unwrap().violation
+        };
+        let limits: Vec<u64> = (0..10_000).collect();
+        let exceeded = limits.partition_point(|limit| livelock(*limit).is_some());
+
+        let violation = livelock(limits[exceeded - 1]).unwrap();
+        assert_eq!(violation.oracle, "time_goes_on");
+        violation.at_us
     };
 
-    // The last slow write ends between 8.1 s and 8.9 s, and the store allows itself 5 s.
-    assert!((9_100_000..=9_900_000).contains(&recovers_within("4s")));
-    assert_eq!(recovers_within("10s"), 5_000_000);
+    assert!(last_livelock_us(&slow_disk("4s")) <= 4_000_000);
+    assert!(last_livelock_us(&slow_disk("10s")) > 10_000_000);
 }

@@ -64,6 +64,30 @@ fn the_backlog_of_a_fault_is_no_failure_to_recover() {
 }
 
 #[test]
+fn a_slow_link_extends_the_time_for_recovery_only_by_what_is_left_of_its_backlog() {
+    let recovers_within_us = |time_limit: &str, engine: &str| -> u64 {
+        let text = format!(
+            "nodes.count = 2
+             time_limit = '{time_limit}'
+             liveness.settle_within = '4s'
+             step = [{{ at = '1s', link = {{ from = 'a', to = 'b', latency = '3s' }}, for = '1s' }}]"
+        );
+        let file = scenario("extension", &text);
+        let json = command(&["run", &file, "--engine", engine, "--format", "json"], 0);
+
+        let (_, rest) = json.split_once("\"convergence_bound_us\":").expect("the outcome has the bound");
+        rest.split(',').next().unwrap().trim().parse().unwrap()
+    };
+
+    // The last slow message arrives shortly before 5 s.
+    for engine in ["event", "turmoil"] {
+        let extended = recovers_within_us("3s", engine);
+        assert!((5_500_000..=6_100_000).contains(&extended), "{engine}: {extended}");
+        assert_eq!(recovers_within_us("6s", engine), 4_000_000, "{engine}");
+    }
+}
+
+#[test]
 fn corrupt_bytes_cost_a_connection_and_never_reach_a_machine() {
     let text = "step = [{ at = '2s', corrupt_frames = { from = 'a', to = 'b', rate = '100%' }, for = '2s' }]
                 expect = [{ from = '1s', until = '5s', always = { event = { hears = 'a', on = 'b' } }, every = '300ms' }]";
