@@ -2,7 +2,6 @@
 
 import importlib
 import os
-import shutil
 import subprocess
 import sys
 from functools import cache
@@ -19,18 +18,9 @@ TREE_SITTER = ["tree-sitter==0.25.2", "tree-sitter-rust==0.24.0"]
 def llvm() -> Path:
     """The folder with llvm-cov and llvm-profdata. Only rustc's own version of LLVM can read its raw profiles."""
     bundled = Path(subprocess.check_output(["rustc", "--print=target-libdir"], text=True).strip()).with_name("bin")
-    if (bundled / "llvm-cov").exists():
-        return bundled
-    if not shutil.which("micromamba"):
+    if not (bundled / "llvm-cov").exists():
         subprocess.run(["rustup", "component", "add", "llvm-tools"], check=True)
-        return bundled
-
-    major = subprocess.check_output(["rustc", "-vV"], text=True).split("LLVM version: ")[1].split(".")[0]
-    prefix = NIGHTLY / f"llvm-{major}"
-    if not (prefix / "bin/llvm-cov").exists():
-        create = ["micromamba", "create", "--quiet", "--yes", "--override-channels", "--channel=conda-forge"]
-        subprocess.run([*create, f"--prefix={prefix}", f"llvm-tools={major}"], check=True)
-    return prefix / "bin"
+    return bundled
 
 
 def cargo_mutants() -> Path:
