@@ -68,3 +68,11 @@ fn random_drills_keep_the_stack_and_obey_its_options() {
     fuzz::campaign_with(&Programs, Seeds { from: 0, to: 3 }, Some(&like), Limits::default(), &corpus);
     assert!(corpus.summary(3).is_some_and(|summary| summary.kept > 0));
 }
+
+/// A private field can take an auto trait from a public type.
+#[test]
+fn a_configuration_keeps_its_auto_traits() {
+    fn assert_auto_traits<T: Send + Sync + Unpin + std::panic::UnwindSafe + std::panic::RefUnwindSafe>() {}
+
+    assert_auto_traits::<firedrill_host::Config>();
+}

@@ -8,6 +8,7 @@ pub(crate) mod authority;
 mod provider;
 
 use std::io::{Read as _, Write as _};
+use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::sync::Arc;
 
 use firedrill_world::{Rng, Seed};
@@ -23,6 +24,11 @@ pub(crate) const FIRST_BYTE: u8 = 0x16;
 /// Accepts connections with a certificate for some host names.
 #[derive(Debug, Clone)]
 pub(crate) struct Acceptor(Arc<ServerConfig>);
+
+// The released `Config` is unwind safe and contains an acceptor. The trait objects in a `ServerConfig` hide
+// that ours are immutable.
+impl UnwindSafe for Acceptor {}
+impl RefUnwindSafe for Acceptor {}
 
 /// One connection, without I/O.
 pub(crate) struct Session {
