@@ -8,3 +8,8 @@ use firedrill_world::{
     Machine, Network, NoService, Now, Observer, Passage, RequestId, Rng, Seed, Service, Sieve, Sim, Source,
     Stats, Timers, Traffic, Trigger, Uptime, Uses, Vacancy, WallTime, Way, WriteId, Written, micros,
 };
+
+#[expect(dead_code, reason = "it compiles only while `Machine` is a supertrait of `Uses`")]
+fn next_wake<S: Service>(user: &impl Uses<S>) -> Option<Instant> {
+    user.next_wake()
+}
