@@ -190,6 +190,18 @@ fn a_finding_that_counts_many_calls_outlasts_a_statement_that_adds_twenty() {
     assert_has(&stack.json("run finding.toml", 1)["violation"], "half a write");
 }
 
+#[tier::nightly]
+#[test]
+fn a_finding_at_the_first_sync_of_a_request_outlasts_a_transaction_before_it() {
+    let finding = "stack = 'stack.toml'\ntime_limit = '5s'\nfinding = { seeds = 1, jitter = '500ms' }\n\
+        step = [{ when = { call = 'sync', during = 'POST /orders', from = '1s', on = 'store' }, after = '5ms', crash = 'web' }]";
+    let route = "    match [method, *path]:";
+    let longer = SERVICE.replace(route, &format!("    run([\"DELETE FROM locks WHERE 0\"])\n{route}"));
+
+    let stack = bakery("lock-all").with("bakery.py", &longer).with("finding.toml", finding);
+    assert_has(&stack.json("run finding.toml", 1)["violation"], "another order is in progress");
+}
+
 #[test]
 fn crashes_in_one_start_after_the_other_are_no_crash_loop() {
     let crash = "{ when = { call = 'sync', first_start = true }, crash = 'app' },";

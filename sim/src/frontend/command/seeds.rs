@@ -139,7 +139,7 @@ fn sweep_delays(learned: Option<&Learned>, anchors: Anchors) -> Vec<Duration> {
 }
 
 /// An edit of the visit moves its requests in time, and one of the program moves the calls within a request. So a finding that seems to be
-/// fixed is tried at other moments of the visit, and then at the neighbours of its calls.
+/// fixed is tried at other moments of the visit, then at the neighbours of its calls, and then at the other calls of their requests.
 fn sweep(
     case: &Case<'_>,
     anchors: Anchors,
@@ -148,20 +148,39 @@ fn sweep(
     stop: &Stop,
 ) -> Result<Choice, Halt> {
     let offsets: Vec<u64> = delays.iter().map(|delay| Variant::sweep_offset(*delay, 0)).collect();
-    if search.finds_failure(case, &offsets, stop)? {
+    if search.finds_failure(case, &offsets, OnMiss::Continue, stop)? {
         return Ok(search.choice);
     }
 
-    if let Some(delay) = search.passed_with {
-        let offsets: Vec<u64> = anchors.shifts().map(|shift| Variant::sweep_offset(delay, shift)).collect();
-        search.finds_failure(case, &offsets, stop)?;
+    let Some(delay) = search.passed_with else { return Ok(search.choice) };
+    let nearby = std::iter::once((anchors.shifts().collect(), OnMiss::Continue));
+    let walks = anchors.walks().map(|walk| (walk, OnMiss::End));
+
+    for (shifts, on_miss) in nearby.chain(walks) {
+        let offsets: Vec<u64> = shifts.iter().map(|shift| Variant::sweep_offset(delay, *shift)).collect();
+        if search.finds_failure(case, &offsets, on_miss, stop)? {
+            break;
+        }
     }
     Ok(search.choice)
 }
 
+/// What a sweep does after a variant that has tested nothing, as when its breakpoint is beyond the last call of the request.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum OnMiss {
+    Continue,
+    End,
+}
+
 impl Sweep {
     /// Plays the variants with these offsets, until one fails or shows the known defect.
-    fn finds_failure(&mut self, case: &Case<'_>, offsets: &[u64], stop: &Stop) -> Result<bool, Halt> {
+    fn finds_failure(
+        &mut self,
+        case: &Case<'_>,
+        offsets: &[u64],
+        on_miss: OnMiss,
+        stop: &Stop,
+    ) -> Result<bool, Halt> {
         let own = case.drill.head().seed;
         let variants: Vec<Variant> =
             offsets.iter().map(|offset| case.variant(own.wrapping_add(*offset))).collect();
@@ -182,6 +201,7 @@ impl Sweep {
                     self.passed_with = Some(variant.delay);
                     self.choice.seed = variant.seed;
                 }
+                TrialResult::Inconclusive if on_miss == OnMiss::End => break,
                 TrialResult::Passed | TrialResult::Inconclusive => {}
             }
         }

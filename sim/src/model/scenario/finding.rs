@@ -212,10 +212,24 @@ impl Shift {
     /// An edit of one request moves only its own breakpoint.
     const ONLY: [Option<usize>; 4] = [None, Some(0), Some(1), Some(2)];
     const BY_CALLS: usize = Self::CALLS.len() * Self::ONLY.len();
-    const COUNT: usize = Self::BY_CALLS + Self::EIGHTHS.len() * Self::ONLY.len();
+    const NEAR: usize = Self::BY_CALLS + Self::EIGHTHS.len() * Self::ONLY.len();
+    /// A walk continues where `CALLS` ends, one call at a time. These are the first distance and the direction of each.
+    const WALKS: [(i64, i64); 2] = [(5, 1), (-4, -1)];
+    /// A walk usually ends with the request. This bounds its cost in a request with hundreds of calls.
+    const WALK_LENGTH: usize = 20;
+    const COUNT: usize = Self::NEAR + Self::WALK_LENGTH * Self::WALKS.len() * Self::ONLY.len();
 
     /// Number 0 moves nothing.
     fn numbered(number: usize) -> Self {
+        if let Some(number) = number.checked_sub(Self::NEAR) {
+            let walk = number / Self::WALK_LENGTH;
+            let position = i64::try_from(number % Self::WALK_LENGTH).expect("a walk is short");
+            let (first, direction) = Self::WALKS[walk % Self::WALKS.len()];
+
+            let only = Self::ONLY[walk / Self::WALKS.len()];
+            return Self { calls: first + direction * position, eighths: 0, only };
+        }
+
         match number.checked_sub(Self::BY_CALLS) {
             None => {
                 let only = Self::ONLY[number / Self::CALLS.len()];
@@ -236,16 +250,28 @@ impl Shift {
 }
 
 impl Anchors {
-    /// The numbers of the shifts that give other drills.
+    /// The numbers of the shifts to nearby calls.
     pub(crate) fn shifts(self) -> impl Iterator<Item = usize> {
-        (0..Shift::COUNT).filter(move |number| {
-            let shift = Shift::numbered(*number);
-            let distance = shift.distance(self.nth_max);
+        (0..Shift::NEAR).filter(move |number| self.gives_other_drill(*number))
+    }
 
-            let has_target = shift.only.map_or(self.breakpoints > 0, |only| self.breakpoints > only.max(1));
-            let is_new = if shift.eighths == 0 { distance != 0 } else { !Shift::CALLS.contains(&distance) };
-            has_target && is_new && self.nth_max.saturating_add_signed(distance) > 0
-        })
+    /// Sequences of shifts that lead ever further through a request. Without `during`, a walk would have no natural end.
+    pub(crate) fn walks(self) -> impl Iterator<Item = Vec<usize>> {
+        let starts = (Shift::NEAR..Shift::COUNT).step_by(Shift::WALK_LENGTH).filter(move |_| self.is_tied);
+        let walk = move |start: usize| -> Vec<usize> {
+            (start..start + Shift::WALK_LENGTH).filter(|number| self.gives_other_drill(*number)).collect()
+        };
+
+        starts.map(walk).filter(|walk| !walk.is_empty())
+    }
+
+    fn gives_other_drill(self, number: usize) -> bool {
+        let shift = Shift::numbered(number);
+        let distance = shift.distance(self.nth_max);
+
+        let has_target = shift.only.map_or(self.breakpoints > 0, |only| self.breakpoints > only.max(1));
+        let is_new = if shift.eighths == 0 { distance != 0 } else { !Shift::CALLS.contains(&distance) };
+        has_target && is_new && self.nth_max.saturating_add_signed(distance) > 0
     }
 }
 
@@ -295,6 +321,18 @@ mod tests {
 
         assert_eq!(distances(2), [1, 2, 3, 4, -1]);
         assert_eq!(distances(48)[7..], [6, 12, 18, 24, 30, 36, 42, 48, -6, -12, -18, -24]);
+    }
+
+    #[test]
+    fn a_tied_breakpoint_walks_on_in_both_directions() {
+        let walks = |is_tied| {
+            let anchors = Anchors { breakpoints: 1, nth_max: 6, is_tied, is_in_setup: false };
+            let distance = |number| Shift::numbered(number).distance(6);
+            Vec::from_iter(anchors.walks().map(|walk| Vec::from_iter(walk.into_iter().map(distance))))
+        };
+
+        assert_eq!(walks(true), [Vec::from_iter(5..=24), vec![-4, -5]]);
+        assert!(walks(false).is_empty());
     }
 
     #[test]
