@@ -172,7 +172,7 @@ fn every_random_drill_can_be_kept_as_a_file_and_a_single_node_gets_no_partition(
 /// A drill whose last slow write ends between 8.1 s and 8.9 s.
 fn slow_disk(time_limit: &str) -> DrillSpec {
     let step = "{ at = '100ms', disk = { target = 'a', latency = '8s' }, for = '800ms' }";
-    read(&format!("time_limit = '{time_limit}'\nnodes.count = 1\nstep = [{step}]")).unwrap()
+    read(&format!("time_limit = '{time_limit}'\nnodes.count = 1\nstep = [{step}]")).expect("it is valid")
 }
 
 #[test]
