@@ -203,8 +203,10 @@ mod tests {
     fn the_target_directory_of_this_test_is_found() {
         let binary = binary();
         let target = target_directory(&binary).expect("cargo has built this test");
+        let profile = binary.ancestors().find(|folder| folder.parent() == Some(target)).unwrap();
 
-        assert!(target.join("CACHEDIR.TAG").exists(), "{} is no target directory", target.display());
+        // `CACHEDIR.TAG` would not do: cargo writes it only if no script has created the target directory before.
+        assert!(profile.join(".cargo-lock").exists(), "{} is no target directory", target.display());
     }
 
     #[test]
