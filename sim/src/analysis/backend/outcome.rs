@@ -139,14 +139,18 @@ impl Outcome {
 
     /// The steps that outputs list as never fired.
     pub(crate) fn unfired(&self) -> Vec<&StepText> {
+        self.unfired_positions().iter().map(|step| &self.wording.steps[*step]).collect()
+    }
+
+    pub(crate) fn unfired_positions(&self) -> &[usize] {
         let record = &self.record;
 
         // What was still to come when the run ended says nothing.
         let is_cut_off = record.is_abandoned || record.violation.is_some() && record.drill_end.is_none();
         if is_cut_off && !self.wording.lists_cut_off {
-            return Vec::new();
+            return &[];
         }
-        record.unfired.iter().map(|step| &self.wording.steps[*step]).collect()
+        &record.unfired
     }
 
     pub(crate) fn waivers<'a>(&'a self, hosts: &'a [String], known: &'a [String]) -> Waivers<'a> {

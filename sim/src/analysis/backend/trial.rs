@@ -24,16 +24,17 @@ pub(crate) enum TrialResult {
 pub struct Trial {
     pub(crate) result: TrialResult,
     pub(crate) failure: Option<Failure>,
-    pub(crate) has_unfired_steps: bool,
+    /// The positions of the steps that never fired.
+    pub(crate) unfired: Vec<usize>,
     pub(crate) effort: u64,
     pub(crate) cost: NominalCost,
     pub(crate) basis: Basis,
 }
 
 impl Trial {
-    /// Judges the outcome of a drill  with these hosts.
+    /// Judges the outcome of a drill with these hosts.
     pub(crate) fn of(mut outcome: Outcome, hosts: &[String], demands: &Demands) -> Self {
-        let has_unfired_steps = !outcome.unfired().is_empty();
+        let unfired = outcome.unfired_positions().to_vec();
         if let Some(finding) = &demands.finding {
             outcome.judge_as_finding(finding, hosts);
         }
@@ -66,6 +67,6 @@ impl Trial {
         if let Some(known) = other_known {
             basis.warn("known", format!("a seed ended in `{known}`"));
         }
-        Self { result, failure, has_unfired_steps, effort, cost: record.cost, basis }
+        Self { result, failure, unfired, effort, cost: record.cost, basis }
     }
 }

@@ -53,7 +53,7 @@ pub(crate) fn measure(
         };
         rate.played += 1;
         rate.failed += u64::from(trial.failure.as_ref() == Some(failure));
-        complete += u64::from(!trial.has_unfired_steps);
+        complete += u64::from(trial.unfired.is_empty());
 
         costs.push(if is_foreign { micros(trial.cost.drill) } else { trial.effort });
         costs.sort_unstable();

@@ -111,7 +111,7 @@ pub(super) fn of_finding(
         }
     }
 
-    match case.demands.anchors {
+    match &case.demands.anchors {
         Some(anchors) if asked.is_none() && !is_known => {
             let delays = sweep_delays(learned.as_deref(), anchors);
             let passed_with = has_passed.then(|| case.variant(choice.seed).delay);
@@ -129,7 +129,7 @@ struct Sweep {
 }
 
 /// Delays that take the steps of a finding through a whole visit. A step that is tied to its request waits for that by itself.
-fn sweep_delays(learned: Option<&Learned>, anchors: Anchors) -> Vec<Duration> {
+fn sweep_delays(learned: Option<&Learned>, anchors: &Anchors) -> Vec<Duration> {
     const OF_TIED: usize = 6;
     const DELAYS_MAX: usize = 200;
 
@@ -142,7 +142,7 @@ fn sweep_delays(learned: Option<&Learned>, anchors: Anchors) -> Vec<Duration> {
 /// fixed is tried at other moments of the visit, then at the neighbours of its calls, and then at the other calls of their requests.
 fn sweep(
     case: &Case<'_>,
-    anchors: Anchors,
+    anchors: &Anchors,
     delays: &[Duration],
     mut search: Sweep,
     stop: &Stop,
@@ -154,7 +154,7 @@ fn sweep(
 
     let Some(delay) = search.passed_with else { return Ok(search.choice) };
     let nearby = std::iter::once((anchors.shifts().collect(), OnMiss::Continue));
-    let walks = anchors.walks().map(|walk| (walk, OnMiss::End));
+    let walks = anchors.walks().map(|walk| (walk, OnMiss::End(anchors)));
 
     for (shifts, on_miss) in nearby.chain(walks) {
         let offsets: Vec<u64> = shifts.iter().map(|shift| Variant::sweep_offset(delay, *shift)).collect();
@@ -165,11 +165,11 @@ fn sweep(
     Ok(search.choice)
 }
 
-/// What a sweep does after a variant that has tested nothing, as when its breakpoint is beyond the last call of the request.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum OnMiss {
+/// What a sweep does after a variant whose breakpoints are beyond the last call of their request.
+#[derive(Clone, Copy)]
+enum OnMiss<'a> {
     Continue,
-    End,
+    End(&'a Anchors),
 }
 
 impl Sweep {
@@ -178,7 +178,7 @@ impl Sweep {
         &mut self,
         case: &Case<'_>,
         offsets: &[u64],
-        on_miss: OnMiss,
+        on_miss: OnMiss<'_>,
         stop: &Stop,
     ) -> Result<bool, Halt> {
         let own = case.drill.head().seed;
@@ -201,8 +201,13 @@ impl Sweep {
                     self.passed_with = Some(variant.delay);
                     self.choice.seed = variant.seed;
                 }
-                TrialResult::Inconclusive if on_miss == OnMiss::End => break,
                 TrialResult::Passed | TrialResult::Inconclusive => {}
+            }
+
+            if let OnMiss::End(anchors) = on_miss
+                && anchors.is_beyond_request(variant, &trial.unfired)
+            {
+                break;
             }
         }
         Ok(false)

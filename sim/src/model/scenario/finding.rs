@@ -171,9 +171,10 @@ impl FindingOptions {
 }
 
 /// How the steps of a drill with `[visit]` or `[jobs]` find their moments.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub(crate) struct Anchors {
-    pub(crate) breakpoints: usize,
+    /// The positions of the steps that wait at a breakpoint.
+    pub(crate) breakpoints: Vec<usize>,
     /// The greatest `nth` among them.
     pub(crate) nth_max: u64,
     /// Whether it has breakpoints, and each names a request with `during`.
@@ -201,7 +202,7 @@ pub(crate) struct Shift {
     /// The same in eighths of their `nth`.
     eighths: i64,
     /// The position of the only breakpoint that moves. `None` moves all.
-    pub(crate) only: Option<usize>,
+    only: Option<usize>,
 }
 
 impl Shift {
@@ -218,6 +219,11 @@ impl Shift {
     /// A walk usually ends with the request. This bounds its cost in a request with hundreds of calls.
     const WALK_LENGTH: usize = 20;
     const COUNT: usize = Self::NEAR + Self::WALK_LENGTH * Self::WALKS.len() * Self::ONLY.len();
+
+    /// Whether it moves the breakpoint at this position among those of the drill.
+    pub(crate) fn moves(self, position: usize) -> bool {
+        self.only.is_none_or(|only| only == position)
+    }
 
     /// Number 0 moves nothing.
     fn numbered(number: usize) -> Self {
@@ -251,12 +257,12 @@ impl Shift {
 
 impl Anchors {
     /// The numbers of the shifts to nearby calls.
-    pub(crate) fn shifts(self) -> impl Iterator<Item = usize> {
+    pub(crate) fn shifts(&self) -> impl Iterator<Item = usize> {
         (0..Shift::NEAR).filter(move |number| self.gives_other_drill(*number))
     }
 
     /// Sequences of shifts that lead ever further through a request. Without `during`, a walk would have no natural end.
-    pub(crate) fn walks(self) -> impl Iterator<Item = Vec<usize>> {
+    pub(crate) fn walks(&self) -> impl Iterator<Item = Vec<usize>> {
         let starts = (Shift::NEAR..Shift::COUNT).step_by(Shift::WALK_LENGTH).filter(move |_| self.is_tied);
         let walk = move |start: usize| -> Vec<usize> {
             (start..start + Shift::WALK_LENGTH).filter(|number| self.gives_other_drill(*number)).collect()
@@ -265,11 +271,20 @@ impl Anchors {
         starts.map(walk).filter(|walk| !walk.is_empty())
     }
 
-    fn gives_other_drill(self, number: usize) -> bool {
+    /// Whether a run with these unfired steps has reached none of the breakpoints that its variant moved. They are then beyond the last
+    /// call of their request, and so is the rest of the walk.
+    pub(crate) fn is_beyond_request(&self, variant: &Variant, unfired: &[usize]) -> bool {
+        let mut moved =
+            self.breakpoints.iter().enumerate().filter(|(position, _)| variant.shift.moves(*position));
+        moved.all(|(_, step)| unfired.contains(step))
+    }
+
+    fn gives_other_drill(&self, number: usize) -> bool {
         let shift = Shift::numbered(number);
         let distance = shift.distance(self.nth_max);
 
-        let has_target = shift.only.map_or(self.breakpoints > 0, |only| self.breakpoints > only.max(1));
+        let count = self.breakpoints.len();
+        let has_target = shift.only.map_or(count > 0, |only| count > only.max(1));
         let is_new = if shift.eighths == 0 { distance != 0 } else { !Shift::CALLS.contains(&distance) };
         has_target && is_new && self.nth_max.saturating_add_signed(distance) > 0
     }
@@ -315,7 +330,7 @@ mod tests {
     #[test]
     fn a_breakpoint_is_shifted_further_only_if_it_counts_many_calls() {
         let distances = |nth_max| {
-            let anchors = Anchors { breakpoints: 1, nth_max, is_tied: true, is_in_setup: false };
+            let anchors = Anchors { breakpoints: vec![0], nth_max, is_tied: true, is_in_setup: false };
             Vec::from_iter(anchors.shifts().map(|number| Shift::numbered(number).distance(nth_max)))
         };
 
@@ -326,13 +341,30 @@ mod tests {
     #[test]
     fn a_tied_breakpoint_walks_on_in_both_directions() {
         let walks = |is_tied| {
-            let anchors = Anchors { breakpoints: 1, nth_max: 6, is_tied, is_in_setup: false };
+            let anchors = Anchors { breakpoints: vec![0], nth_max: 6, is_tied, is_in_setup: false };
             let distance = |number| Shift::numbered(number).distance(6);
             Vec::from_iter(anchors.walks().map(|walk| Vec::from_iter(walk.into_iter().map(distance))))
         };
 
         assert_eq!(walks(true), [Vec::from_iter(5..=24), vec![-4, -5]]);
         assert!(walks(false).is_empty());
+    }
+
+    #[test]
+    fn a_walk_ends_only_if_none_of_the_breakpoints_that_it_moves_has_fired() {
+        let anchors = Anchors { breakpoints: vec![1, 3], nth_max: 1, is_tied: true, is_in_setup: false };
+        let ends = |only, unfired: &[usize]| {
+            let shift = Shift { calls: 5, eighths: 0, only };
+            anchors.is_beyond_request(&Variant { seed: 0, delay: Duration::ZERO, shift }, unfired)
+        };
+
+        assert!(ends(Some(0), &[1]));
+        assert!(ends(Some(1), &[3]));
+        assert!(ends(None, &[1, 3]));
+
+        assert!(!ends(Some(0), &[0, 3]));
+        assert!(!ends(None, &[3]));
+        assert!(!ends(None, &[]));
     }
 
     #[test]

@@ -206,8 +206,10 @@ impl DrillSpec {
         self.stack.as_ref().filter(|stack| !stack.built_in.is_empty())?;
 
         let breakpoints: Vec<&Breakpoint> = self.steps.iter().filter_map(Breakpoint::of_step).collect();
+        let positions =
+            (0..self.steps.len()).filter(|step| Breakpoint::of_step(&self.steps[*step]).is_some());
         Some(Anchors {
-            breakpoints: breakpoints.len(),
+            breakpoints: positions.collect(),
             nth_max: breakpoints.iter().map(|point| point.nth).max().unwrap_or_default(),
             is_tied: !breakpoints.is_empty() && breakpoints.iter().all(|point| point.filter.during.is_some()),
             is_in_setup: self.steps_in_setup() > 0,
@@ -238,7 +240,7 @@ impl DrillSpec {
 
         let waiting = drill.steps.iter_mut().filter(|step| Breakpoint::of_step(step).is_some());
         for (position, step) in waiting.enumerate() {
-            if shift.only.is_none_or(|only| only == position) {
+            if shift.moves(position) {
                 Breakpoint::edit(step, |point| {
                     point.nth = point.nth.saturating_add_signed(shift.distance(point.nth)).max(1)
                 });
