@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Compares what firedrill-turmoil adds to the build of a project on tokio and turmoil: `build.py OLD_CHECKOUT`.
+"""Measures what firedrill-turmoil adds to the build of a project on tokio and turmoil: `build.py [OLD_CHECKOUT]`.
 
 The projects are outside the workspace and have no lock file. They are built at the same time, so that both see the same load.
 """
@@ -47,24 +47,26 @@ def build(manifest: str) -> tuple[int, float]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("old", type=lambda path: Path(path).resolve())
+    parser.add_argument("old", type=lambda path: Path(path).resolve(), nargs="?", help="a checkout to compare with")
     parser.add_argument("--default-profile", action="store_true", help="instead of the one in each checkout's guide")
     options = parser.parse_args()
 
     def profile(checkout: Path) -> str:
         return "" if options.default_profile else recommended_profile(checkout)
 
-    manifests = [MANIFEST + profile(ROOT)]
-    for checkout in (options.old, ROOT):
-        manifests.append(f"{MANIFEST}firedrill-turmoil.path = '{checkout}/sim/turmoil'\n{profile(checkout)}")
+    manifests = {"without": MANIFEST + profile(ROOT)}
+    for name, checkout in (("old", options.old), ("new", ROOT)):
+        if checkout:
+            manifests[name] = f"{MANIFEST}firedrill-turmoil.path = '{checkout}/sim/turmoil'\n{profile(checkout)}"
 
     with ThreadPoolExecutor(len(manifests)) as pool:
-        results = list(pool.map(build, manifests))
-    for name, (crates, seconds) in zip(["without", "old", "new"], results, strict=True):
+        results = list(pool.map(build, manifests.values()))
+    for name, (crates, seconds) in zip(manifests, results, strict=True):
         print(f"{name}: {crates} crates, {seconds:.0f} s of CPU")
 
-    without, old, new = (seconds for _, seconds in results)
-    print(f"added CPU time, new to old: {(new - without) / (old - without):.2f}")
+    if options.old:
+        without, old, new = (seconds for _, seconds in results)
+        print(f"added CPU time, new to old: {(new - without) / (old - without):.2f}")
 
 
 if __name__ == "__main__":

@@ -202,6 +202,26 @@ fn a_finding_at_the_first_sync_of_a_request_outlasts_a_transaction_before_it() {
     assert_has(&stack.json("run finding.toml", 1)["violation"], "another order is in progress");
 }
 
+#[tier::nightly]
+#[test]
+fn a_finding_outlasts_a_known_failure_earlier_in_its_request() {
+    let finding = "stack = 'stack.toml'\ntime_limit = '5s'\n\
+        finding = { seeds = 1, jitter = '500ms', known = ['check on visit: no write appears twice'] }\n\
+        step = [{ when = { call = 'sync', during = 'POST /orders', from = '1s', on = 'store' }, after = '5ms', crash = 'web' }]";
+
+    // A crash between the two updates is the known failure. The lock of the finding is taken after them.
+    let order = "            return order(";
+    let earlier_writes = r#"
+            run(["DELETE FROM locks WHERE 0"])
+            run(["UPDATE shelf SET loaves = loaves - 1"])
+            run(["UPDATE shelf SET loaves = loaves + 1"])
+"#;
+    let longer = SERVICE.replace(order, &format!("{earlier_writes}{order}"));
+
+    let stack = bakery("lock-all").with("bakery.py", &longer).with("finding.toml", finding);
+    assert_has(&stack.json("run finding.toml", 1)["violation"], "another order is in progress");
+}
+
 #[test]
 fn crashes_in_one_start_after_the_other_are_no_crash_loop() {
     let crash = "{ when = { call = 'sync', first_start = true }, crash = 'app' },";

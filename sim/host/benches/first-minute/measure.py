@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
-"""Measures how long campaigns of four stacks take to a first result, a round and a finding, beside an earlier release.
+"""Measures how long campaigns of four stacks take to a first result, a round and a finding.
 
-Both binaries run at the same time, with one job each. Run `install` first. The exit code is 1 if a target is missed.
+Run `install` first. If an earlier release is given, both binaries run at the same time, with one job each, and the exit code is 1 if a
+ratio misses its target.
 """
 
 import argparse
@@ -140,12 +141,12 @@ def measure(work: str, binary: Path, stack: Stack, first_seed: int) -> float:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("new", type=Path)
-    parser.add_argument("release", type=Path, help="the baseline, built with the same profile")
+    parser.add_argument("release", type=Path, nargs="?", help="the baseline, built with the same profile")
     parser.add_argument("--stacks", nargs="+", choices=STACKS, default=list(STACKS))
     parser.add_argument("--work", nargs="+", choices=WORK, default=list(WORK))
     parser.add_argument("--first-seed", type=int, default=0)
     options = parser.parse_args()
-    binaries = [options.new.resolve(), options.release.resolve()]
+    binaries = [binary.resolve() for binary in (options.new, options.release) if binary]
 
     print("| work | stack | now | release | ratio | target |\n|---|---|---:|---:|---:|---:|")
     missed = []
@@ -157,8 +158,12 @@ def main() -> None:
 
             with ThreadPoolExecutor(2) as pool:
                 runs = [pool.submit(measure, work, binary, stack, options.first_seed) for binary in binaries]
-            new, old = (run.result() for run in runs)
+            new = runs[0].result()
+            if not options.release:
+                print(f"| {work} | {name} | {new:.1f} s | | | |", flush=True)
+                continue
 
+            old = runs[1].result()
             target = target_of(work, stack)
             print(f"| {work} | {name} | {new:.1f} s | {old:.1f} s | {new / old:.2f} | {target} |", flush=True)
             if new / old > target:

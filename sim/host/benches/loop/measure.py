@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures the way from a failure to its explanation, against earlier release builds.
+"""Measures the way from a failure to its explanation, alone or against earlier release builds.
 
 Both binaries run at once on one core, so that they meet the same noise. Run the `install` scripts of the examples shop, queue and etcd first.
 """
@@ -94,8 +94,8 @@ def measure(binary: Path, work: Work, arguments: list[str], cores: list[int]) ->
     return Result(children_seconds() - cpu_before, wall, findings)
 
 
-def compare(name: str, options: argparse.Namespace) -> tuple[float, float]:
-    """Returns the new and the old time."""
+def compare(name: str, options: argparse.Namespace) -> tuple[float, float | None]:
+    """Returns the new time, and the old one if this work has a baseline."""
     work = WORK[name]
     values = {"first": options.first_seed, "last": options.first_seed + work.seeds, "drills": options.drills}
     arguments = [word.format(**values) for word in work.arguments.split()]
@@ -109,6 +109,9 @@ def compare(name: str, options: argparse.Namespace) -> tuple[float, float]:
             return two.wall, one.wall
 
         old = options.release if work.has_fixed_programs() else options.base
+        if old is None:
+            return pool.submit(measure, options.new, work, arguments, cores[-1:]).result().cpu, None
+
         runs = [pool.submit(measure, binary, work, arguments, cores[-1:]) for binary in (options.new, old)]
         return runs[0].result().cpu, runs[1].result().cpu
 
@@ -120,8 +123,8 @@ def absolute(path: str) -> Path:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("new", type=absolute)
-    parser.add_argument("release", type=absolute, help="the baseline for fixed files of programs")
-    parser.add_argument("base", type=absolute, help="the baseline for the rest, which has to draw the same drills")
+    parser.add_argument("release", type=absolute, nargs="?", help="the baseline for fixed files of programs")
+    parser.add_argument("base", type=absolute, nargs="?", help="the baseline for the rest; it must draw the same drills")
     parser.add_argument("--only", nargs="+", choices=WORK, default=list(WORK))
     parser.add_argument("--first-seed", type=int, default=8_500_000_000)
     parser.add_argument("--drills", type=absolute, help="200 saved drills for turmoil [default: draws them with cargo]")
@@ -140,6 +143,10 @@ def main() -> None:
         except RuntimeError as error:
             print(f"{name} was not measured: {error}", file=sys.stderr)
             missed.append(name)
+            continue
+
+        if old is None:
+            print(f"| {name} | {new:.1f} s | | | |", flush=True)
             continue
 
         print(f"| {name} | {new:.1f} s | {old:.1f} s | {new / old:.2f} | {WORK[name].target} |", flush=True)
