@@ -52,7 +52,6 @@ const ELSEWHERE: &[(&str, &str)] = &[
     ("cargo run -- run src/daemon", "the tests of the daemon play it"),
     ("src/daemon/drills/run", "needs servers; `.ci/run` plays a few drills"),
     ("FIREDRILLD_PREVIOUS=", "needs an earlier release; `.ci/nightly own-stack` builds one"),
-    ("FIREDRILL_BENCH_BINARIES=", "a benchmark, which needs an earlier release"),
     ("sim/host/benches/bugs/", "takes hours; `.ci/nightly bugs` runs a part"),
     ("sim/turmoil/benches/", "builds projects of its own; `.ci/nightly crates` runs them"),
     ("examples/service/start", "runs until it is stopped; `.ci/nightly service` uses it"),
