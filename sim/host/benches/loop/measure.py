@@ -124,7 +124,7 @@ def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("new", type=absolute)
     parser.add_argument("release", type=absolute, nargs="?", help="the baseline for fixed files of programs")
-    parser.add_argument("base", type=absolute, nargs="?", help="the baseline for the rest; it must draw the same drills")
+    parser.add_argument("base", type=absolute, nargs="?", help="the baseline for the rest, with the same drills")
     parser.add_argument("--only", nargs="+", choices=WORK, default=list(WORK))
     parser.add_argument("--first-seed", type=int, default=8_500_000_000)
     parser.add_argument("--drills", type=absolute, help="200 saved drills for turmoil [default: draws them with cargo]")
