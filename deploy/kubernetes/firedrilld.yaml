@@ -92,7 +92,7 @@ spec:
               app.kubernetes.io/name: firedrilld
       containers:
         - name: firedrilld
-          image: registry.example/firedrilld:0.1.6
+          image: registry.example/firedrilld:0.2.0
           # The Service sends a request to any pod, which forwards it to the owner of its scope.
           args: [--log-format, json, --forward]
           ports:

@@ -4,8 +4,8 @@
 # state machine, also replace `firedrill` with a binary that calls `firedrill::command::main`. The number of shards appears in
 # `completions`, `parallelism` (which may be lower) and FIREDRILL_SHARDS. Put your image's name below, then run:
 #
-#   podman build -f deploy/Containerfile -t registry.example/firedrill:0.1.6 .
-#   podman push registry.example/firedrill:0.1.6
+#   podman build -f deploy/Containerfile -t registry.example/firedrill:0.2.0 .
+#   podman push registry.example/firedrill:0.2.0
 #   kubectl apply -f deploy/kubernetes/fuzz-job.yaml
 #   until kubectl get job firedrill-fuzz -o jsonpath='{.status.conditions[*].type}' | grep -qwE 'Complete|Failed'; do sleep 30; done
 #
@@ -60,7 +60,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: shard
-          image: registry.example/firedrill:0.1.6
+          image: registry.example/firedrill:0.2.0
           env:
             - name: FIREDRILL_SHARDS
               value: "8"

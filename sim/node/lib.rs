@@ -34,9 +34,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::rc::Rc;
 use std::sync::Arc;
-use std::time::Duration;
 
-use firedrill_core::config::{Config, Options};
+use firedrill_core::config::Config;
 use firedrill_core::id::NodeId;
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::netting::takeover::{Probing, Setup};
@@ -71,7 +70,7 @@ impl SimStore {
         }
     }
 
-    /// Starts a node on the current host. `[store]` is ignored.
+    /// Starts a node on the current host. `[store]` is ignored, and a run cannot turn `netting.takeover_after_ms` off again.
     ///
     /// turmoil listens only on `0.0.0.0`, so set `bind_addr = "0.0.0.0:7946"`, and use the names of hosts in `advertise_addr` and
     /// `seed_peers`. Where a real node would fail because its database is away, this one waits.
@@ -82,23 +81,11 @@ impl SimStore {
     /// # Panics
     /// Outside of a host or a client.
     pub async fn open(&self, config: &Config) -> Result<Node, StartError> {
-        self.open_with_options(config, &Options::default()).await
-    }
-
-    /// Like [`open`](Self::open), with `netting.takeover_after_ms`, which a run cannot turn off again. Other options are ignored.
-    ///
-    /// # Errors
-    /// As [`open`](Self::open).
-    ///
-    /// # Panics
-    /// As [`open`](Self::open).
-    pub async fn open_with_options(&self, config: &Config, options: &Options) -> Result<Node, StartError> {
         let mut stores = Stores::default();
-        if let Some(timeout) = takeover_timeout(config, options).map_err(StartError::Store)? {
+        if let Some(timeout) = takeover_timeout(config).map_err(StartError::Store)? {
             let list = self.database.lock().tables.roster.list.clone();
             stores.takeover = Some(Setup { timeout, list, probing: Probing::None });
         }
-        stores.shutdown_settle_max = Some(Duration::from_millis(options.shutdown_settle_max_ms));
         if config.issuance.is_some() {
             let disk = self.disks.borrow_mut().entry(config.cluster.node_id.clone()).or_default().clone();
             stores.rows = Some(Box::new(disk));

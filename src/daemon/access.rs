@@ -16,7 +16,7 @@ use axum::http::request::Parts;
 use axum::http::uri::Authority;
 use axum::http::{HeaderMap, HeaderValue, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use firedrill_core::config::{ServerConfig, ServerOptions};
+use firedrill_core::config::ServerConfig;
 use firedrill_runtime::NodeHandle;
 use serde::Serialize;
 use tokio::sync::watch;
@@ -67,7 +67,6 @@ fn is_match(route: &str, path: &str) -> bool {
 #[derive(Debug)]
 pub(crate) struct Access {
     config: ServerConfig,
-    options: ServerOptions,
     /// Paths that can be read without a token.
     open: BTreeSet<&'static str>,
     /// None on loopback, where no token is required.
@@ -76,19 +75,13 @@ pub(crate) struct Access {
 
 impl Access {
     /// The rules of a configuration, with the tokens loaded for it.
-    pub(crate) fn new(
-        config: &ServerConfig,
-        options: &ServerOptions,
-        tokens: Option<Tokens>,
-        open: &[(&'static str, Open)],
-    ) -> Self {
+    pub(crate) fn new(config: &ServerConfig, tokens: Option<Tokens>, open: &[(&'static str, Open)]) -> Self {
         let is_open = |open: Open| match open {
             Open::Health => config.open_health,
             Open::Metrics => config.open_metrics,
         };
         Self {
             config: config.clone(),
-            options: options.clone(),
             open: open.iter().filter(|(_, open)| is_open(*open)).map(|(path, _)| *path).collect(),
             tokens: tokens.map(watch::Sender::new),
         }
@@ -140,7 +133,7 @@ impl Access {
 
         tokio::join!(
             Source::read(&self.config).follow(tokens, node),
-            Source::payment(&self.options).follow(tokens, node),
+            Source::payment(&self.config).follow(tokens, node),
             Source::write(&self.config).follow(tokens, node),
         );
     }

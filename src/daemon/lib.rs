@@ -1,13 +1,13 @@
 //! The production node: SQLite, PostgreSQL and HTTP around the cluster runtime.
 //!
-//! A service embeds a node with [`open`] or [`open_with_options`], and mounts its [`routers`]:
+//! A service embeds a node with [`open`], and mounts its [`routers`]:
 //!
 //! ```no_run
 //! # async fn service() -> Result<(), Box<dyn std::error::Error>> {
 //! use firedrill_daemon::{routers, settings};
 //!
-//! let (settings, options) = settings::load_with_options(None, std::env::vars_os())?;
-//! let node = firedrill_daemon::open_with_options(&settings.config, &options).await?;
+//! let settings = settings::load(None, std::env::vars_os())?;
+//! let node = firedrill_daemon::open(&settings.config).await?;
 //! node.counter("starts")?.increment()?;
 //!
 //! let app = routers::health(&node).merge(routers::metrics(&node));
@@ -81,5 +81,5 @@ pub mod store;
 pub mod tls;
 
 pub use firedrill_runtime::{Node, NodeHandle};
-pub use open::{open, open_with_options};
+pub use open::open;
 pub use tls::TlsError;

@@ -142,7 +142,7 @@ fn main() -> ExitCode {
         Ok(url) => url,
         Err(error) => return complain(&format_args!("--verify {error}"), USAGE),
     };
-    let (settings, options) = match settings::load_with_options(args.config.as_deref(), std::env::vars_os()) {
+    let settings = match settings::load(args.config.as_deref(), std::env::vars_os()) {
         Ok(loaded) => loaded,
         Err(SettingsError::Disabled { .. }) if let Some(url) = &named_backup => {
             return verify_alone(&args, url);
@@ -167,10 +167,10 @@ fn main() -> ExitCode {
         if let Err(error) = settings.check() {
             return refuse(&error);
         }
-        if let Err(error) = store::check_options(&settings.config, &options) {
+        if let Err(error) = store::check_settings(&settings.config) {
             return complain(&format_args!("{}: {error}", Problems::CODE), USAGE);
         }
-        if let Err(error) = firedrill_daemon::tls::check(&settings.config, &options, misrouted) {
+        if let Err(error) = firedrill_daemon::tls::check(&settings.config, misrouted) {
             return complain(&format_args!("{}: {error}", Problems::CODE), USAGE);
         }
         let notes: String = notes.iter().map(|note| format!("  note: {note}\n")).collect();
@@ -185,8 +185,7 @@ fn main() -> ExitCode {
     // These commands would create or change a store that a node refuses.
     let is_maintenance =
         args.remove_future_rows || args.seal || repair || reset_rows || restore_rows.is_some();
-    if is_maintenance && let Err(error) = runtime.block_on(store::check_identity(&settings.config, &options))
-    {
+    if is_maintenance && let Err(error) = runtime.block_on(store::check_identity(&settings.config)) {
         return complain(&error, FAILED);
     }
 
@@ -199,14 +198,14 @@ fn main() -> ExitCode {
     } else if args.seal {
         Some(runtime.block_on(store::seal(&settings.config)))
     } else if let Some(file) = &move_from {
-        let checked = runtime.block_on(store::check_move_source(file, &settings.config, &options));
+        let checked = runtime.block_on(store::check_move_source(file, &settings.config));
         Some(checked.and_then(|()| runtime.block_on(store::move_from(file, &settings.config))))
     } else if let Some(target) = &backup {
-        Some(runtime.block_on(store::backup(&settings.config, &options, target)))
+        Some(runtime.block_on(store::backup(&settings.config, target)))
     } else if verify.is_some() {
-        Some(runtime.block_on(store::verify(&settings.config, &options, named_backup.as_ref())))
+        Some(runtime.block_on(store::verify(&settings.config, named_backup.as_ref())))
     } else if accept_loss {
-        Some(runtime.block_on(store::accept_loss(&settings.config, &options)))
+        Some(runtime.block_on(store::accept_loss(&settings.config)))
     } else if reset_rows {
         Some(runtime.block_on(reset::reset_rows(&settings.config)))
     } else {
@@ -221,8 +220,7 @@ fn main() -> ExitCode {
         Some(Err(error)) => return complain(&error, FAILED),
         None => {}
     }
-    let served =
-        runtime.block_on(serve::serve_with_options(&settings.config, &options, settings.tokens, misrouted));
+    let served = runtime.block_on(serve::serve(&settings.config, settings.tokens, misrouted));
     runtime.shutdown_timeout(DISK_LIMIT);
     match served {
         Ok(()) => ExitCode::SUCCESS,

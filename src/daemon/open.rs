@@ -1,8 +1,6 @@
 //! The one constructor of a node on real sockets and durable stores.
 
-use std::time::Duration;
-
-use firedrill_core::config::{Config, Fencing, Options};
+use firedrill_core::config::{Config, Fencing};
 use firedrill_core::netting::takeover::Probing;
 use firedrill_runtime::node::backend::random_seed;
 use firedrill_runtime::{Node, StartError, SystemClock, TokioNet};
@@ -16,35 +14,25 @@ use crate::{database_url, settings, store};
 /// `[netting.archive]`. It listens only for its peers: `[server]` matters to [`routers`](crate::routers).
 ///
 /// # Errors
-/// [`StartError`] says what failed and what to do. Nothing has reached a peer.
+/// [`StartError`] says what failed and what to do. Nothing has reached a peer. The `tls_` keys of `[server]` are an error, because the
+/// [`routers`](crate::routers) cannot honour them.
 ///
 /// # Panics
 /// Outside a tokio runtime that has its time and I/O drivers enabled.
 pub async fn open(config: &Config) -> Result<Node, StartError> {
-    open_with_options(config, &Options::default()).await
-}
-
-/// Like [`open`], with the options that [`settings::load_with_options`] returns, such as `store.ledger_id`.
-///
-/// # Errors
-/// As [`open`]. It also refuses the `tls_` keys of `[server]`, which the [`routers`](crate::routers) cannot honour.
-///
-/// # Panics
-/// As [`open`].
-pub async fn open_with_options(config: &Config, options: &Options) -> Result<Node, StartError> {
-    if options.server.tls.is_some() {
+    if config.server.tls.is_some() {
         return Err(StartError::TlsNotServed);
     }
-    if options.server.idle_timeout_ms != Options::default().server.idle_timeout_ms {
+    if config.server.idle_timeout_ms != Config::default().server.idle_timeout_ms {
         warn!(
             "server.idle_timeout_ms has no effect on an embedded node: configure the service's own server instead"
         );
     }
-    start(config, options, Probing::None).await
+    start(config, Probing::None).await
 }
 
-/// Starts the node, and leaves the options of `[server]` and the probes to the caller.
-pub(crate) async fn start(config: &Config, options: &Options, probing: Probing) -> Result<Node, StartError> {
+/// Starts the node, and leaves `[server]` and the probes to the caller.
+pub(crate) async fn start(config: &Config, probing: Probing) -> Result<Node, StartError> {
     if !config.cluster.enabled {
         return Err(StartError::Disabled);
     }
@@ -61,8 +49,7 @@ pub(crate) async fn start(config: &Config, options: &Options, probing: Probing) 
         );
     }
 
-    let mut stores = store::open(config, options).await.map_err(StartError::Store)?;
-    stores.shutdown_settle_max = Some(Duration::from_millis(options.shutdown_settle_max_ms));
+    let mut stores = store::open(config).await.map_err(StartError::Store)?;
     if let Some(setup) = &mut stores.takeover {
         setup.probing = probing;
     }

@@ -22,7 +22,7 @@ use axum::Router;
 use axum::extract::{Request, State};
 use axum::middleware::{Next, from_fn_with_state};
 use axum::response::{IntoResponse as _, Response};
-use firedrill_core::config::{Options, ServerConfig};
+use firedrill_core::config::ServerConfig;
 use firedrill_runtime::node::CallError;
 use firedrill_runtime::{LinesError, NodeHandle};
 
@@ -73,19 +73,8 @@ impl Authentication {
     /// # Errors
     /// [`AuthenticationError`] if there is no token, or a file of tokens cannot be used.
     pub fn tokens(server: &ServerConfig) -> Result<Self, AuthenticationError> {
-        Self::tokens_with_options(server, &Options::default())
-    }
-
-    /// Like [`Authentication::tokens`], and also accepts the payment tokens of the options.
-    ///
-    /// # Errors
-    /// As [`Authentication::tokens`].
-    pub fn tokens_with_options(
-        server: &ServerConfig,
-        options: &Options,
-    ) -> Result<Self, AuthenticationError> {
-        let tokens = Tokens::load_all(server, &options.server)?.ok_or(AuthenticationError::NoTokens)?;
-        Ok(Self(Some(Access::new(server, &options.server, Some(tokens), &[]))))
+        let tokens = Tokens::load(server)?.ok_or(AuthenticationError::NoTokens)?;
+        Ok(Self(Some(Access::new(server, Some(tokens), &[]))))
     }
 
     /// Checks nothing. The service has to put its own authentication in front of the router.

@@ -10,12 +10,12 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use firedrill_core::config::{Config, Options};
+use firedrill_core::config::Config;
 use firedrill_core::facts::FactsTooLong;
 use firedrill_core::netting::takeover::Probing;
 use firedrill_runtime::node::HTTP_FACT;
 pub use firedrill_runtime::node::SETTLE_LIMIT;
-use firedrill_runtime::{Departure, LinesError, StartError, TokioNet, refusal, resolve_advertised};
+use firedrill_runtime::{Departure, StartError, TokioNet, refusal, resolve_advertised};
 use tokio::sync::watch;
 use tracing::{info, warn};
 
@@ -55,9 +55,6 @@ pub enum ServeError {
     /// A TLS setting or its file cannot be used.
     #[error(transparent)]
     Tls(TlsError),
-    /// The file of payment tokens cannot be used.
-    #[error(transparent)]
-    Tokens(LinesError),
     /// The node cannot tell its peers that it serves TLS.
     #[error("cluster.facts, with the address of the TLS server, {0}; remove a fact")]
     Facts(FactsTooLong),
@@ -67,34 +64,7 @@ pub enum ServeError {
 ///
 /// # Errors
 /// [`ServeError`]; on a failed start nothing has reached a peer.
-pub async fn serve(config: &Config, tokens: Option<Tokens>) -> Result<(), ServeError> {
-    serve_with(config, tokens, Misrouted::Refuse).await
-}
-
-/// Like [`serve`], with a choice about requests for the scopes of other nodes.
-///
-/// # Errors
-/// As [`serve`].
-pub async fn serve_with(
-    config: &Config,
-    tokens: Option<Tokens>,
-    misrouted: Misrouted,
-) -> Result<(), ServeError> {
-    serve_with_options(config, &Options::default(), tokens, misrouted).await
-}
-
-/// Like [`serve_with`], with the options that [`load_with_options`](crate::settings::load_with_options) returns.
-///
-/// # Errors
-/// As [`serve`].
-pub async fn serve_with_options(
-    config: &Config,
-    options: &Options,
-    tokens: Option<Tokens>,
-    misrouted: Misrouted,
-) -> Result<(), ServeError> {
-    // The caller may have loaded its tokens without the options.
-    let tokens = Tokens::with_payments(tokens, &options.server).map_err(ServeError::Tokens)?;
+pub async fn serve(config: &Config, tokens: Option<Tokens>, misrouted: Misrouted) -> Result<(), ServeError> {
     for note in tokens.iter().flat_map(Tokens::notes) {
         warn!("{note}");
     }
@@ -107,7 +77,7 @@ pub async fn serve_with_options(
 
     let mut config = config.clone();
     resolve_advertised(&TokioNet, &mut config.cluster).await?;
-    let tls = Tls::load(&config, options, misrouted).map_err(ServeError::Tls)?.map(Arc::new);
+    let tls = Tls::load(&config, misrouted).map_err(ServeError::Tls)?.map(Arc::new);
     let published = endpoint::reached_at(&config, admin_addr);
     config.cluster.facts = match tls {
         Some(_) => endpoint::tls_facts(&config.cluster.facts, published).map_err(ServeError::Facts)?,
@@ -115,16 +85,16 @@ pub async fn serve_with_options(
     };
 
     let probing = if misrouted == Misrouted::Forward { Probing::SendsAndAnswers } else { Probing::Answers };
-    let node = open::start(&config, options, probing).await?;
+    let node = open::start(&config, probing).await?;
     let cluster_addr = node.cluster().local_addr();
     // Tests and supervisors read the addresses from this line.
     info!(node_id = %node.node_id(), %cluster_addr, %admin_addr, "listening");
 
     let routes = admin::routes();
-    let access = Access::new(&config.server, &options.server, tokens, &routes.open);
+    let access = Access::new(&config.server, tokens, &routes.open);
     let router = admin::with_fallbacks(routes.into_router(&node, misrouted));
     let (stop, stopping) = watch::channel(false);
-    let idle_timeout = Duration::from_millis(options.server.idle_timeout_ms);
+    let idle_timeout = Duration::from_millis(config.server.idle_timeout_ms);
     let server = Server { access, router, misrouted, idle_timeout, node: node.handle(), tls };
     let mut server = pin!(Arc::new(server).serve(listener, stopping));
 

@@ -6,9 +6,7 @@ use std::fmt::Write as _;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use firedrill_core::config::{
-    Config, Differing, ENV_PREFIX, Options, Problems, SECTIONS, Secret, StoreUrl, all_keys_of,
-};
+use firedrill_core::config::{Config, Differing, ENV_PREFIX, Problems, SECTIONS, Secret, StoreUrl, keys_of};
 use firedrill_runtime::{load_secrets, refusal};
 
 use crate::access::Tokens;
@@ -150,7 +148,7 @@ pub(crate) fn notes(config: &Config) -> Vec<String> {
 /// Reads the file (the default one only if it exists), with the environment overriding it.
 ///
 /// # Errors
-/// [`SettingsError`], with every problem at once. A key of [`Options`] is a problem here, because it would have no effect.
+/// [`SettingsError`], with every problem at once.
 pub fn load(
     file: Option<&Path>,
     env: impl Iterator<Item = (OsString, OsString)>,
@@ -158,29 +156,13 @@ pub fn load(
     let env = ours(env)?;
     let (source_name, text) = source(file)?;
     match Config::parse(&text, &env) {
-        Ok(config) => complete(config, &Options::default(), source_name),
-        Err(problems) => Err(SettingsError::Invalid { source_name, problems }),
-    }
-}
-
-/// Like [`load`], and also reads the options for [`open_with_options`](crate::open_with_options).
-///
-/// # Errors
-/// [`SettingsError`], with every problem at once.
-pub fn load_with_options(
-    file: Option<&Path>,
-    env: impl Iterator<Item = (OsString, OsString)>,
-) -> Result<(Settings, Options), SettingsError> {
-    let env = ours(env)?;
-    let (source_name, text) = source(file)?;
-    match Config::parse_with_options(&text, &env) {
-        Ok((config, options)) => Ok((complete(config, &options, source_name)?, options)),
+        Ok(config) => complete(config, source_name),
         Err(problems) => Err(SettingsError::Invalid { source_name, problems }),
     }
 }
 
 /// Checks that a complete node can run with a configuration, and reads its secrets and tokens.
-fn complete(mut config: Config, options: &Options, source_name: String) -> Result<Settings, SettingsError> {
+fn complete(mut config: Config, source_name: String) -> Result<Settings, SettingsError> {
     if !config.cluster.enabled {
         return Err(SettingsError::Disabled { source_name });
     }
@@ -189,7 +171,7 @@ fn complete(mut config: Config, options: &Options, source_name: String) -> Resul
     if nodes > 1 && !is_shared {
         return Err(SettingsError::NotShared { source_name, nodes, store: config.store.url });
     }
-    match load_secrets(&mut config.cluster).and_then(|()| Tokens::load_all(&config.server, &options.server)) {
+    match load_secrets(&mut config.cluster).and_then(|()| Tokens::load(&config.server)) {
         Ok(tokens) => Ok(Settings { config, tokens, source_name }),
         Err(problem) => Err(SettingsError::Lines { source_name, problem }),
     }
@@ -215,8 +197,8 @@ pub fn store_secret(
     }
     let (source_name, text) = source(file)?;
     let idle = IDLE.map(|(key, value)| (format!("{ENV_PREFIX}{key}"), value.to_owned()));
-    match Config::parse_with_options(&text, &idle.into()) {
-        Ok((config, _)) => Ok(config.store.secret),
+    match Config::parse(&text, &idle.into()) {
+        Ok(config) => Ok(config.store.secret),
         Err(problems) => Err(SettingsError::Invalid { source_name, problems }),
     }
 }
@@ -255,7 +237,7 @@ pub fn reference() -> String {
     for (section, about) in SECTIONS {
         let _ = writeln!(text, "[{section}]");
         wrap(about, "  ", &mut text);
-        for key in all_keys_of(section) {
+        for key in keys_of(section) {
             let default =
                 key.default.map_or_else(|| "no default".to_owned(), |value| format!("default {value}"));
             let _ = writeln!(text, "\n  {}  {}, {default}", key.name, key.kind.type_name());
@@ -296,7 +278,7 @@ mod tests {
     fn the_reference_holds_every_key_and_every_word_of_its_advice() {
         let text = reference();
         let words = |text: &str| text.split_whitespace().collect::<Vec<_>>().join(" ");
-        for key in &KEYS {
+        for key in KEYS {
             assert!(text.contains(&key.env()), "{}", key.path());
             assert!(words(&text).contains(&words(key.doc)), "{}", key.path());
         }

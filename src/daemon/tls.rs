@@ -11,7 +11,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use firedrill_core::config::{Config, Options, TlsOptions};
+use firedrill_core::config::{Config, TlsConfig};
 use firedrill_runtime::NodeHandle;
 use firedrill_runtime::node::HTTP_FACT;
 use tokio::net::TcpStream;
@@ -32,8 +32,8 @@ const RECHECK: Duration = Duration::from_secs(1);
 ///
 /// # Errors
 /// [`TlsError`] names the setting, and says what to do.
-pub fn check(config: &Config, options: &Options, misrouted: Misrouted) -> Result<(), TlsError> {
-    let Some(options) = &options.server.tls else { return Ok(()) };
+pub fn check(config: &Config, misrouted: Misrouted) -> Result<(), TlsError> {
+    let Some(options) = &config.server.tls else { return Ok(()) };
 
     let loaded = Loaded::read(options, misrouted)?;
     loaded.verify(options, forwarded_to(config, misrouted))?;
@@ -52,7 +52,7 @@ fn forwarded_to(config: &Config, misrouted: Misrouted) -> Option<IpAddr> {
 
 /// The TLS state of one server.
 pub(crate) struct Tls {
-    options: TlsOptions,
+    options: TlsConfig,
     misrouted: Misrouted,
     address: Option<IpAddr>,
     current: Mutex<Loaded>,
@@ -62,19 +62,17 @@ pub(crate) struct Tls {
 
 impl Tls {
     /// None without TLS.
-    pub(crate) fn load(
-        config: &Config,
-        all_options: &Options,
-        misrouted: Misrouted,
-    ) -> Result<Option<Self>, TlsError> {
-        let Some(options) = &all_options.server.tls else { return Ok(None) };
+    pub(crate) fn load(config: &Config, misrouted: Misrouted) -> Result<Option<Self>, TlsError> {
+        let Some(options) = &config.server.tls else { return Ok(None) };
         let loaded = Loaded::read(options, misrouted)?;
         let address = forwarded_to(config, misrouted);
 
         // Gossip and issuance need no certificate, so an expired one or a wrong clock must not keep the node down. With take-over,
         // however, the node would take scopes from peers that can serve them.
         let verified = match loaded.verify(options, address) {
-            Err(why) if config.netting.is_some() && all_options.takeover_after_ms.is_some() => {
+            Err(why)
+                if config.netting.as_ref().is_some_and(|netting| netting.takeover_after_ms.is_some()) =>
+            {
                 return Err(why);
             }
             // All nodes have the same CA, so none could serve the scopes better.

@@ -10,7 +10,7 @@ use std::path::Path;
 use firedrill::file::{Key, Kind};
 use firedrill::scenario::Verb;
 use firedrill::terminal::keys::{tables, type_name};
-use firedrill_core::config::{Differing, SECTIONS, all_keys_of};
+use firedrill_core::config::{Differing, SECTIONS, keys_of};
 use firedrill_drills::oracles::promises_page;
 use firedrill_drills::scenario::catalog;
 
@@ -198,7 +198,7 @@ fn configuration() -> String {
         page += &format!(
             "\n## `[{section}]`\n\n{about}\n\n| key | default | rule | where nodes differ |\n|---|---|---|---|\n"
         );
-        for key in all_keys_of(section) {
+        for key in keys_of(section) {
             let default = key.default.map_or_else(String::new, |default| format!("`{default}`"));
             let differing = if key.differing == Differing::Own { "" } else { key.differing.text() };
             let differing = differing.replace(COMPARED, "Compared.");

@@ -21,8 +21,8 @@ async fn main() -> ExitCode {
 }
 
 async fn run() -> Result<(), Box<dyn Error>> {
-    let (Settings { config, .. }, options) = settings::load_with_options(None, std::env::vars_os())?;
-    let tokens = Authentication::tokens_with_options(&config.server, &options)?;
+    let Settings { config, .. } = settings::load(None, std::env::vars_os())?;
+    let tokens = Authentication::tokens(&config.server)?;
     let listener = TcpListener::bind(config.server.bind_addr).await?;
 
     let mut terminate = signal(SignalKind::terminate())?;
@@ -33,7 +33,7 @@ async fn run() -> Result<(), Box<dyn Error>> {
         }
     };
 
-    let node = firedrill_daemon::open_with_options(&config, &options).await?;
+    let node = firedrill_daemon::open(&config).await?;
     let app = service::routes(&node).nest("/admin", routers::admin(&node, tokens, Misrouted::Forward));
     tokio::spawn(service::report(node.handle(), |report| tracing::info!(?report)));
 

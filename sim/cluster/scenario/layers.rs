@@ -138,14 +138,39 @@ impl<'d, 'f> Layers<'d, 'f> {
             from.push(Some(file));
         }
         debug_assert_eq!(self.documents.len(), self.refined.len());
-        Config::from_layers(&layers, &BTreeMap::new())
-            .map_err(|problems| problems.into_iter().map(|problem| placed(problem, &from, name)).collect())
+
+        let unsimulated =
+            layers.iter().zip(&from).flat_map(|(layer, file)| unsimulated_keys(layer.table, *file));
+        let mut problems: Vec<Problem> = unsimulated.collect();
+        match Config::from_layers(&layers, &BTreeMap::new()) {
+            Ok(config) if problems.is_empty() => return Ok(config),
+            Ok(_) => {}
+            Err(invalid) => problems.extend(invalid.into_iter().map(|problem| placed(problem, &from, name))),
+        }
+        Err(problems)
     }
+}
+
+/// The keys of `[netting]` that simulated nodes do not read, each with what a scenario has instead.
+pub(super) const UNSIMULATED_KEYS: [(&str, &str); 2] = [
+    ("takeover_after_ms", "remove it, and add a step with `at = \"0s\"` and `takeover = true`"),
+    ("shutdown_settle_max_ms", "remove it: simulated nodes do not have this setting"),
+];
+
+/// A problem for each of the [`UNSIMULATED_KEYS`] in a configuration table of a file.
+fn unsimulated_keys(table: &DeTable<'_>, file: Option<usize>) -> impl Iterator<Item = Problem> {
+    UNSIMULATED_KEYS.into_iter().filter_map(move |(key, advice)| {
+        let value = table.get("netting")?.get_ref().as_table()?.get(key)?;
+        let message = format!("netting.{key} would have no effect in this program");
+
+        let mut problem = Problem::new(at(file?, value.span()), message, "in the configuration");
+        problem.help(advice);
+        Some(problem)
+    })
 }
 
 /// A problem of the production reader at its place in the scenario's files.
 fn placed(problem: firedrill_core::config::Problem, from: &[Option<usize>], host: &str) -> Problem {
-    let is_unused_option = firedrill_core::config::Options::has_key(&problem.key);
     let span = match &problem.place {
         Place::File { layer, span, .. } => {
             from.get(*layer).copied().flatten().map(|file| at(file, span.clone()))
@@ -159,20 +184,10 @@ fn placed(problem: firedrill_core::config::Problem, from: &[Option<usize>], host
         }
         None => Problem::without_place(format!("the configuration of `{host}`: {}", problem.message)),
     };
-    let in_drills = is_unused_option.then(|| advice_for_option(&problem.key).to_owned());
-    if let Some(help) = problem.key.rsplit('.').next().and_then(misplaced).or(in_drills).or(problem.help) {
+    if let Some(help) = problem.key.rsplit('.').next().and_then(misplaced).or(problem.help) {
         placed.help(help);
     }
     placed
-}
-
-/// What a scenario has instead of a setting that only the daemon reads.
-fn advice_for_option(key: &str) -> &'static str {
-    match key {
-        "netting.takeover_after_ms" => "remove it, and add a step with `at = \"0s\"` and `takeover = true`",
-        "store.state_folder" => "remove it, and add a `state_folder` step",
-        _ => "remove it: simulated nodes do not have this setting",
-    }
 }
 
 /// What a scenario need not repeat, as the text of a configuration.

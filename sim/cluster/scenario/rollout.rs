@@ -30,7 +30,9 @@ pub(crate) fn changes(steps: &[Step], section: &str) -> bool {
 
 /// The configuration that `[config_restarted]` gives a host.
 pub(crate) fn at_first_restart(host: &Host) -> Option<Config> {
-    host.restarted.clone().map(|issuance| Config { issuance: Some(issuance), ..host.node_config() })
+    let mut config = host.node_config();
+    config.issuance = Some(host.restarted.clone()?);
+    Some(config)
 }
 
 /// What a host restarts with until a step brings settings.

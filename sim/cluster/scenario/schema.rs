@@ -64,8 +64,9 @@ fn event(language: &Language<'_>) -> Value {
 fn config() -> Value {
     let drilled = |section: &str| !catalog::LATER_CONFIG.contains(&section);
     let described_section = |(section, doc): &(&str, &str)| {
-        let keys =
-            keys_of(section).map(|key| (key.name.to_owned(), described(config_value(key.kind), key.doc)));
+        let is_simulated = |name| super::layers::UNSIMULATED_KEYS.iter().all(|(key, _)| *key != name);
+        let keys = keys_of(section).filter(|key| is_simulated(key.name));
+        let keys = keys.map(|key| (key.name.to_owned(), described(config_value(key.kind), key.doc)));
         let table = json!({
             "type": "object",
             "properties": keys.collect::<Map<String, Value>>(),

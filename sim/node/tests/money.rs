@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use firedrill_core::config::Options;
 use firedrill_runtime::node::{
     Account, Accounts, Currency, Cursor, Key, Leg, Movement, Outcome, Retry, Scope, StatementQuery,
 };
@@ -225,9 +224,7 @@ fn with_takeover_the_scopes_of_a_killed_node_take_payments_again() {
     const PAIR: &str = "[netting]\nenabled = true\nnodes = ['a', 'b']\nsweep.settle_older_than_ms = 120000\n";
 
     async fn open(store: SimStore, host: &str) -> turmoil::Result<Node> {
-        let mut options = Options::default();
-        options.takeover_after_ms = Some(5_000);
-        Ok(store.open_with_options(&config(host, PAIR), &options).await?)
+        Ok(store.open(&config(host, &format!("{PAIR}takeover_after_ms = 5000"))).await?)
     }
 
     let drill = firedrill_turmoil::drill_with(|sim, context| {

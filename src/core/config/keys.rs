@@ -9,7 +9,7 @@ use core::net::{IpAddr, Ipv4Addr, SocketAddr};
 
 use super::issuance::keys as issuance;
 use super::netting::keys as netting;
-use super::{ClusterConfig, Config, Options, Secret, ServerConfig, StoreConfig, StoreUrl, server};
+use super::{ClusterConfig, Config, Secret, ServerConfig, StoreConfig, server, tls};
 use crate::id::ClusterName;
 use crate::limits::PUSH_INTERVAL_MS_MIN;
 
@@ -348,8 +348,42 @@ pub(super) const STORE_SECRET: Key = Key {
     differing: Differing::Compared("A node with another secret does not start on the same database."),
 };
 
+pub(super) const LEDGER_ID: Key = Key {
+    section: "store",
+    name: "ledger_id",
+    kind: Kind::Text,
+    default: None,
+    rule: "16 hexadecimal digits, as in `ledger_id` of /health",
+    doc: "Pins the identity of the ledger. The node then never creates a ledger, and does not start on another one. Start \
+          once without this key, and copy the id from /health or the log. Backups, replicas and --move-from keep the id.",
+    differing: Differing::Compared("A node with another id does not start on the same database."),
+};
+
+pub(super) const STATE_FOLDER: Key = Key {
+    section: "store",
+    name: "state_folder",
+    kind: Kind::FilePath,
+    default: None,
+    rule: "an existing folder that this node can write to",
+    doc: "Where the node records the position of its ledger. It then refuses a ledger that lacks committed transactions, \
+          as after a restore or a failover to an asynchronous standby, until you run `firedrilld --accept-loss`. Use a \
+          local disk, and never restore this folder from a backup.",
+    differing: Differing::Free("Each node has its own. A node without one can serve an outdated copy."),
+};
+
+pub(super) const MAX_CONNECTIONS: Key = Key {
+    section: "store",
+    name: "max_connections",
+    kind: Kind::U64 { min: 3, max: 64 },
+    default: Some("9"),
+    rule: "from 3 to 64",
+    doc: "The most connections that the node keeps to PostgreSQL. One is reserved for issuance rows, and one for health \
+          checks. Keep the sum over all nodes below the server's limit. SQLite ignores this key.",
+    differing: Differing::Own,
+};
+
 /// Every key of [`Config`], in the order in which to present them.
-pub const KEYS: [Key; 52] = [
+pub const KEYS: &[Key] = &[
     ENABLED,
     SECRET,
     ACCEPTED_SECRETS,
@@ -370,6 +404,13 @@ pub const KEYS: [Key; 52] = [
     server::WRITE_TOKENS_FILE,
     server::OPEN_HEALTH,
     server::OPEN_METRICS,
+    server::IDLE_TIMEOUT_MS,
+    server::PAYMENT_TOKENS,
+    server::PAYMENT_TOKENS_FILE,
+    tls::CERT_FILE,
+    tls::KEY_FILE,
+    tls::CA_FILE,
+    tls::PEER_NAME,
     issuance::ENABLED,
     issuance::ISSUER,
     issuance::WIDTH,
@@ -392,6 +433,8 @@ pub const KEYS: [Key; 52] = [
     netting::EPOCH_MAX_AGE_MS,
     netting::BATCH_MAX,
     netting::CHUNK_WIDTH,
+    netting::TAKEOVER_AFTER_MS,
+    netting::SHUTDOWN_SETTLE_MAX_MS,
     netting::SETTLE_OLDER_THAN_MS,
     netting::LIMIT,
     netting::EVERY_MS,
@@ -402,6 +445,9 @@ pub const KEYS: [Key; 52] = [
     netting::FOLDER,
     STORE_URL,
     STORE_SECRET,
+    LEDGER_ID,
+    STATE_FOLDER,
+    MAX_CONNECTIONS,
 ];
 
 /// Every section: its name and what it is for.
@@ -429,17 +475,6 @@ pub fn keys_of(section: &str) -> impl Iterator<Item = &'static Key> {
     KEYS.iter().filter(move |key| key.section == section)
 }
 
-/// The keys of [`Config`] and of [`Options`]. The length of [`KEYS`] is part of its released type.
-pub(super) fn all_keys() -> impl Iterator<Item = &'static Key> {
-    KEYS.iter().chain(Options::KEYS)
-}
-
-/// The keys of one section, including those of [`Options`]. This serves the generated references, and may change.
-#[doc(hidden)]
-pub fn all_keys_of(section: &str) -> impl Iterator<Item = &'static Key> {
-    all_keys().filter(move |key| key.section == section)
-}
-
 const LOOPBACK_ANY_PORT: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
 
 impl Default for Config {
@@ -465,7 +500,7 @@ impl Default for Config {
             issuance: None,
             netting: None,
             idle: alloc::vec::Vec::new(),
-            store: StoreConfig { url: StoreUrl::default(), secret: None },
+            store: StoreConfig::default(),
         }
     }
 }

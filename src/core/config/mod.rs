@@ -8,15 +8,16 @@
 
 mod issuance;
 mod keys;
+mod ledger_id;
 mod nearest;
 mod netting;
-mod options;
 mod problem;
 mod read;
 mod server;
 mod store;
 #[cfg(test)]
 mod tests;
+mod tls;
 mod value;
 
 use alloc::string::String;
@@ -26,14 +27,15 @@ use core::net::SocketAddr;
 
 pub(crate) use issuance::SILENCE_Z;
 pub use issuance::{Fencing, IssuanceConfig};
-pub use keys::{Differing, ENV_PREFIX, ENV_SEPARATOR, KEYS, Key, Kind, SECTIONS, all_keys_of, keys_of};
+pub use keys::{Differing, ENV_PREFIX, ENV_SEPARATOR, KEYS, Key, Kind, SECTIONS, keys_of};
+pub use ledger_id::{LedgerId, LedgerIdError};
 pub use nearest::nearest;
 pub use netting::{ArchiveConfig, BATCH_MAX_MAX, CreditConfig, NettingConfig, SweepConfig};
-pub use options::{LedgerId, LedgerIdError, Options, ServerOptions, TlsOptions};
 pub use problem::{Place, Problem, Problems};
 pub use read::{Layer, Origin};
 pub use server::{ServerConfig, Token, TokenError};
 pub use store::{StoreUrl, StoreUrlError};
+pub use tls::TlsConfig;
 pub use value::secret_problem;
 
 use crate::facts::Facts;
@@ -74,6 +76,7 @@ impl fmt::Debug for Secret {
 
 /// A node's whole configuration, checked.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct Config {
     /// `[cluster]`: membership, counters, wire.
     pub cluster: ClusterConfig,
@@ -164,9 +167,28 @@ impl ClusterConfig {
 
 /// `[store]`, checked.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct StoreConfig {
     /// Which database.
     pub url: StoreUrl,
     /// Keys the checksums of its rows.
     pub secret: Option<Secret>,
+    /// The only ledger that the node may use.
+    pub ledger_id: Option<LedgerId>,
+    /// Where the node records the position of the ledger, in order to refuse an older one.
+    pub state_folder: Option<String>,
+    /// The most connections to PostgreSQL. Values below 3 count as 3.
+    pub max_connections: u16,
+}
+
+impl Default for StoreConfig {
+    fn default() -> Self {
+        Self {
+            url: StoreUrl::default(),
+            secret: None,
+            ledger_id: None,
+            state_folder: None,
+            max_connections: 9,
+        }
+    }
 }

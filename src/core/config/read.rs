@@ -22,7 +22,7 @@ use super::netting::NettingDraft;
 use super::problem::{Place, Problem, Problems};
 use super::server::ServerDraft;
 use super::value::{self, Dialled, Given, Parsed, Seeds, Why, quoted};
-use super::{ADVERTISE, Config, Options, Secret, StoreConfig, StoreUrl, nearest};
+use super::{ADVERTISE, Config, LedgerId, Secret, StoreConfig, StoreUrl, nearest};
 use crate::facts::Facts;
 use crate::id::{ClusterName, NodeId};
 use crate::limits::{PUSH_INTERVAL_MS_MIN, SECRET_BYTES_MIN, SUSPICION_PER_PUSH_MIN};
@@ -66,30 +66,11 @@ impl Config {
     /// are empty ones. They override the file.
     ///
     /// # Errors
-    /// Only the first syntax error, or else everything that is wrong. That includes any key of [`Options`].
-    pub fn parse(text: &str, env: &BTreeMap<String, String>) -> Result<Self, Problems> {
-        Self::read_text(text, env, OptionKeys::Refused).map(|(config, _)| config)
-    }
-
-    /// Like [`Config::parse`], and also reads the [`Options`] of a complete node.
-    ///
-    /// # Errors
     /// Only the first syntax error, or else everything that is wrong.
-    pub fn parse_with_options(
-        text: &str,
-        env: &BTreeMap<String, String>,
-    ) -> Result<(Self, Options), Problems> {
-        Self::read_text(text, env, OptionKeys::Read)
-    }
-
-    fn read_text(
-        text: &str,
-        env: &BTreeMap<String, String>,
-        option_keys: OptionKeys,
-    ) -> Result<(Self, Options), Problems> {
+    pub fn parse(text: &str, env: &BTreeMap<String, String>) -> Result<Self, Problems> {
         let origin = Origin { name: "", text };
         match DeTable::parse(text) {
-            Ok(table) => Self::read_layers(&[Layer { table: table.get_ref(), origin }], env, option_keys),
+            Ok(table) => Self::from_layers(&[Layer { table: table.get_ref(), origin }], env),
             Err(error) => {
                 let span = error.span().unwrap_or(text.len()..text.len());
                 // Only the message: the error's own display quotes the line, which may contain the secret.
@@ -105,37 +86,18 @@ impl Config {
     /// # Errors
     /// Everything that is wrong, each with its place.
     pub fn from_layers(layers: &[Layer<'_>], env: &BTreeMap<String, String>) -> Result<Self, Problems> {
-        Self::read_layers(layers, env, OptionKeys::Refused).map(|(config, _)| config)
-    }
-
-    fn read_layers(
-        layers: &[Layer<'_>],
-        env: &BTreeMap<String, String>,
-        option_keys: OptionKeys,
-    ) -> Result<(Self, Options), Problems> {
         let mut reader = Reader { layers, env, problems: Vec::new() };
         reader.refuse_unknown_keys();
         reader.refuse_unknown_variables();
-        if option_keys == OptionKeys::Refused {
-            reader.refuse_options();
-        }
 
-        let options = Options::read(&mut reader);
         let draft = Draft::read(&mut reader);
         draft.check_relations(&mut reader.problems);
         let idle = reader.idle_sections();
         match Problems::of(reader.problems) {
             Some(problems) => Err(problems),
-            None => Ok((Self { idle, ..draft.finish() }, options)),
+            None => Ok(Self { idle, ..draft.finish() }),
         }
     }
-}
-
-/// Whether the caller receives the [`Options`].
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum OptionKeys {
-    Read,
-    Refused,
 }
 
 fn place_in(origin: &Origin<'_>, layer: usize, span: core::ops::Range<usize>) -> Place {
@@ -240,23 +202,6 @@ impl<'a> Reader<'a> {
         switches.map(|key| key.section).filter(|section| *section != "cluster" && is_given(section)).collect()
     }
 
-    fn refuse_options(&mut self) {
-        const HELP: &str = "remove it, or read the configuration with `settings::load_with_options` or \
-                            `Config::parse_with_options`, and start the node with `firedrill_daemon::open_with_options`";
-
-        for key in Options::KEYS {
-            for (_, place) in self.given(key) {
-                let message = format!("{} would have no effect in this program", key.path());
-                self.problems.push(Problem {
-                    key: key.path(),
-                    place,
-                    message,
-                    help: Some(String::from(HELP)),
-                });
-            }
-        }
-    }
-
     fn refuse_unknown_keys(&mut self) {
         for (index, layer) in self.layers.iter().enumerate() {
             for (name, value) in layer.table {
@@ -293,7 +238,7 @@ impl<'a> Reader<'a> {
             let origin = &self.layers[index].origin;
             let place = || place_in(origin, index, name.span());
             let name = name.get_ref().as_ref();
-            if !keys::all_keys_of(section).any(|key| key.name == name) {
+            if !keys::keys_of(section).any(|key| key.name == name) {
                 self.problems.push(unknown_key(section, name, place()));
             }
         }
@@ -302,7 +247,7 @@ impl<'a> Reader<'a> {
     fn refuse_unknown_variables(&mut self) {
         let env = self.env;
         for (variable, text) in env.iter().filter(|(name, _)| name.starts_with(ENV_PREFIX)) {
-            let known = keys::all_keys().any(|key| key.env() == *variable);
+            let known = KEYS.iter().any(|key| key.env() == *variable);
             if !known && !text.is_empty() {
                 self.problems.extend(unknown_variable(variable));
             }
@@ -334,7 +279,7 @@ fn located(key: &Key, place: &Place, fault: value::Fault, layers: &[Layer<'_>]) 
 }
 
 fn unknown_section(name: &str, place: Place) -> Problem {
-    let help = if let Some(key) = keys::all_keys().find(|key| key.name == name) {
+    let help = if let Some(key) = KEYS.iter().find(|key| key.name == name) {
         format!("{name} belongs in [{}]", key.section)
     } else if let Some(section) = nearest(name, SECTIONS.map(|(section, _)| section)) {
         format!("did you mean [{section}]?")
@@ -359,8 +304,8 @@ fn parts_of(section: &str) -> impl Iterator<Item = &'static str> {
 }
 
 fn unknown_key(section: &str, name: &str, place: Place) -> Problem {
-    let names = || keys::all_keys_of(section).map(|key| key.name);
-    let help = if let Some(key) = keys::all_keys().find(|key| key.name == name) {
+    let names = || keys::keys_of(section).map(|key| key.name);
+    let help = if let Some(key) = KEYS.iter().find(|key| key.name == name) {
         format!("{name} belongs in [{}]", key.section)
     } else if let Some(near) = nearest(name, names()) {
         format!("did you mean {near}?")
@@ -377,7 +322,7 @@ fn unknown_key(section: &str, name: &str, place: Place) -> Problem {
 /// variables from a service's name (`FIREDRILL_SERVER_PORT`), and nobody mistyped those.
 fn unknown_variable(variable: &str) -> Option<Problem> {
     let rest = variable.strip_prefix(ENV_PREFIX)?;
-    let known: Vec<String> = keys::all_keys().map(Key::env).collect();
+    let known: Vec<String> = KEYS.iter().map(Key::env).collect();
     let single = |name: &str| name.replacen(ENV_SEPARATOR, "_", 1) == variable;
     let help = if let Some(meant) = known.iter().find(|name| single(name)) {
         format!("section and key are separated by two underscores: {meant}")
@@ -387,14 +332,11 @@ fn unknown_variable(variable: &str) -> Option<Problem> {
         let near = nearest(section, sections.iter().map(|(_, variable)| &**variable))?;
         let (section, _) = sections.iter().find(|(_, variable)| variable == near)?;
         // Only the key: with the common prefix of a section, any two variables would be similar.
-        let near = nearest(name, keys::all_keys_of(section).map(|key| key.name));
-        match keys::all_keys_of(section).find(|key| Some(key.name) == near) {
+        let near = nearest(name, keys::keys_of(section).map(|key| key.name));
+        match keys::keys_of(section).find(|key| Some(key.name) == near) {
             Some(near) => format!("did you mean {}?", near.env()),
             None => {
-                format!(
-                    "known are {}",
-                    keys::all_keys_of(section).map(Key::env).collect::<Vec<_>>().join(", ")
-                )
+                format!("known are {}", keys::keys_of(section).map(Key::env).collect::<Vec<_>>().join(", "))
             }
         }
     };
@@ -425,12 +367,18 @@ struct Draft {
     netting: NettingDraft,
     store_url: Slot<StoreUrl>,
     store_secret: Slot<Secret>,
+    ledger_id: Slot<LedgerId>,
+    state_folder: Slot<String>,
+    max_connections: Slot<u64>,
     defaults: Config,
 }
 
 impl Draft {
     fn read(reader: &mut Reader<'_>) -> Self {
         const PUSH: Why = Why { least: "a shorter interval would do little besides pushing", most: "" };
+        const CONNECTIONS: Why =
+            Why { least: "issuance, health checks and payments need one each", most: "" };
+
         Self {
             enabled: reader.slot(&keys::ENABLED, value::boolean),
             secret: reader.slot(&keys::SECRET, value::secret),
@@ -449,6 +397,9 @@ impl Draft {
             netting: NettingDraft::read(reader),
             store_url: reader.slot(&keys::STORE_URL, value::store_url),
             store_secret: reader.slot(&keys::STORE_SECRET, value::secret),
+            ledger_id: reader.slot(&keys::LEDGER_ID, value::ledger_id),
+            state_folder: reader.slot(&keys::STATE_FOLDER, value::folder_path),
+            max_connections: reader.number(&keys::MAX_CONNECTIONS, CONNECTIONS),
             defaults: Config::default(),
         }
     }
@@ -552,7 +503,7 @@ impl Draft {
     }
 
     fn finish(self) -> Config {
-        let Config { mut cluster, server, .. } = self.defaults;
+        let Config { mut cluster, server, store, .. } = self.defaults;
         cluster.enabled = self.enabled.or(cluster.enabled);
         cluster.secret = self.secret.or(cluster.secret);
         cluster.accepted_secrets = self.accepted_secrets.or(cluster.accepted_secrets);
@@ -570,8 +521,15 @@ impl Draft {
         cluster.facts = self.facts.or(cluster.facts);
         cluster.push_interval_ms = self.push_interval_ms.or(cluster.push_interval_ms);
         cluster.suspicion_timeout_ms = self.suspicion_timeout_ms.or(cluster.suspicion_timeout_ms);
-        let store =
-            StoreConfig { url: self.store_url.or(StoreUrl::default()), secret: self.store_secret.some() };
+
+        let max_connections = self.max_connections.or(store.max_connections.into());
+        let store = StoreConfig {
+            url: self.store_url.or(store.url),
+            secret: self.store_secret.some(),
+            ledger_id: self.ledger_id.some(),
+            state_folder: self.state_folder.some(),
+            max_connections: u16::try_from(max_connections).expect("the key's bound fits"),
+        };
         Config {
             cluster,
             server: self.server.finish(server),

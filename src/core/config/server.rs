@@ -16,7 +16,8 @@ use subtle::ConstantTimeEq as _;
 use super::keys::{Differing, Key, Kind};
 use super::problem::Problem;
 use super::read::{Reader, Slot};
-use super::value;
+use super::tls::TlsConfig;
+use super::value::{self, Why};
 use crate::limits::SECRET_BYTES_MIN;
 
 const fn key(
@@ -105,6 +106,38 @@ pub(super) const OPEN_METRICS: Key = key(
     "Whether `/metrics` answers without a token. Set it to false if your Prometheus can send a read token.",
 );
 
+pub(super) const IDLE_TIMEOUT_MS: Key = Key {
+    section: "server",
+    name: "idle_timeout_ms",
+    kind: Kind::U64 { min: 10_000, max: 86_400_000 },
+    default: Some("75000"),
+    rule: "from 10000 to 86400000",
+    doc: "How long firedrilld keeps a connection open between two requests. Set it above the idle timeout of your load \
+          balancer, or a request can arrive just as the node closes the connection.",
+    differing: Differing::Own,
+};
+
+pub(super) const PAYMENT_TOKENS: Key = Key {
+    section: "server",
+    name: "payment_tokens",
+    kind: Kind::Tokens,
+    default: Some("[]"),
+    rule: "at least 16 characters each; letters, digits and -._~+/=",
+    doc: "Bearer tokens for applications. They may read, move money and increment counters, but not operate the \
+          cluster. Beyond loopback, the node also needs a read token or a write token.",
+    differing: Differing::Free("A forwarded request needs a token that both nodes accept."),
+};
+
+pub(super) const PAYMENT_TOKENS_FILE: Key = Key {
+    section: "server",
+    name: "payment_tokens_file",
+    kind: Kind::FilePath,
+    default: None,
+    rule: "a file with one token per line",
+    doc: "More payment tokens, from a file; it is read again like `read_tokens_file`.",
+    differing: Differing::Own,
+};
+
 /// A bearer token. Never printed, not even by `Debug`.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Token(String);
@@ -151,6 +184,7 @@ impl fmt::Debug for Token {
 
 /// `[server]`, checked.
 #[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
 pub struct ServerConfig {
     /// Where the admin server listens; port 0 takes any free port.
     pub bind_addr: SocketAddr,
@@ -168,6 +202,14 @@ pub struct ServerConfig {
     pub open_health: bool,
     /// Whether metrics answer without a token.
     pub open_metrics: bool,
+    /// Tokens that may read, move money and count.
+    pub payment_tokens: Vec<Token>,
+    /// A file with more tokens that may read, move money and count.
+    pub payment_tokens_file: Option<String>,
+    /// Without this, the server speaks plain HTTP.
+    pub tls: Option<TlsConfig>,
+    /// How long a connection may be idle between two requests.
+    pub idle_timeout_ms: u64,
 }
 
 impl ServerConfig {
@@ -182,6 +224,10 @@ impl ServerConfig {
             write_tokens_file: None,
             open_health: true,
             open_metrics: true,
+            payment_tokens: Vec::new(),
+            payment_tokens_file: None,
+            tls: None,
+            idle_timeout_ms: 75_000,
         }
     }
 }
@@ -196,10 +242,19 @@ pub(super) struct ServerDraft {
     write_tokens_file: Slot<String>,
     open_health: Slot<bool>,
     open_metrics: Slot<bool>,
+    payment_tokens: Slot<Vec<Token>>,
+    payment_tokens_file: Slot<String>,
+    tls: Option<TlsConfig>,
+    idle_timeout_ms: Slot<u64>,
 }
 
 impl ServerDraft {
     pub(super) fn read(reader: &mut Reader<'_>) -> Self {
+        const IDLE: Why = Why {
+            least: "peers reuse a connection for forwarding after up to 5 s",
+            most: "more than a day is probably a typo",
+        };
+
         Self {
             bind_addr: reader.slot(&BIND_ADDR, value::listen_addr),
             hosts: reader.slot(&HOSTS, value::host_names),
@@ -209,6 +264,10 @@ impl ServerDraft {
             write_tokens_file: reader.slot(&WRITE_TOKENS_FILE, value::file_path),
             open_health: reader.slot(&OPEN_HEALTH, value::boolean),
             open_metrics: reader.slot(&OPEN_METRICS, value::boolean),
+            payment_tokens: reader.slot(&PAYMENT_TOKENS, value::tokens),
+            payment_tokens_file: reader.slot(&PAYMENT_TOKENS_FILE, value::file_path),
+            tls: TlsConfig::read(reader),
+            idle_timeout_ms: reader.number(&IDLE_TIMEOUT_MS, IDLE),
         }
     }
 
@@ -251,6 +310,10 @@ impl ServerDraft {
             write_tokens_file: self.write_tokens_file.some(),
             open_health: self.open_health.or(defaults.open_health),
             open_metrics: self.open_metrics.or(defaults.open_metrics),
+            payment_tokens: self.payment_tokens.or(defaults.payment_tokens),
+            payment_tokens_file: self.payment_tokens_file.some(),
+            tls: self.tls,
+            idle_timeout_ms: self.idle_timeout_ms.or(defaults.idle_timeout_ms),
         }
     }
 }

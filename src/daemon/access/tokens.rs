@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use firedrill_core::config::{ServerConfig, ServerOptions, Token};
+use firedrill_core::config::{ServerConfig, Token};
 use firedrill_runtime::NodeHandle;
 use tokio::sync::watch;
 use tracing::warn;
@@ -26,26 +26,8 @@ impl Tokens {
     /// [`LinesError`] says what is wrong with which file.
     pub fn load(config: &ServerConfig) -> Result<Option<Self>, LinesError> {
         let tokens = Source::read(config).add_to(None)?;
+        let tokens = Source::payment(config).add_to(tokens)?;
         Source::write(config).add_to(tokens)
-    }
-
-    /// Like [`Tokens::load`], with the payment tokens.
-    pub(crate) fn load_all(
-        config: &ServerConfig,
-        options: &ServerOptions,
-    ) -> Result<Option<Self>, LinesError> {
-        Self::with_payments(Self::load(config)?, options)
-    }
-
-    /// Adds the payment tokens of the options, unless they are loaded already.
-    pub(crate) fn with_payments(
-        others: Option<Self>,
-        options: &ServerOptions,
-    ) -> Result<Option<Self>, LinesError> {
-        if others.as_ref().is_some_and(|others| others.0.contains_key(&Role::Payment)) {
-            return Ok(others);
-        }
-        Source::payment(options).add_to(others)
     }
 
     /// A note for each role whose file is empty, and that has no other token.
@@ -89,9 +71,9 @@ impl<'a> Source<'a> {
         Self { role: Role::Read, listed: &config.read_tokens, file: config.read_tokens_file.as_deref() }
     }
 
-    pub(super) fn payment(options: &'a ServerOptions) -> Self {
-        let file = options.payment_tokens_file.as_deref();
-        Self { role: Role::Payment, listed: &options.payment_tokens, file }
+    pub(super) fn payment(config: &'a ServerConfig) -> Self {
+        let file = config.payment_tokens_file.as_deref();
+        Self { role: Role::Payment, listed: &config.payment_tokens, file }
     }
 
     pub(super) fn write(config: &'a ServerConfig) -> Self {

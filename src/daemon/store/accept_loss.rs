@@ -5,7 +5,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use firedrill_core::config::{Config, Options, StoreUrl};
+use firedrill_core::config::{Config, StoreUrl};
 use firedrill_runtime::StoreError;
 use firedrill_runtime::node::backend::{LossReport, Writes};
 
@@ -23,9 +23,9 @@ use super::sqlite::File;
 ///
 /// # Errors
 /// [`StoreError`] if the store cannot be written or has another ledger, or if the folder cannot be read.
-pub async fn accept_loss(config: &Config, options: &Options) -> Result<String, StoreError> {
+pub async fn accept_loss(config: &Config) -> Result<String, StoreError> {
     let store = &config.store.url;
-    let expected = Expected::for_acceptance(config, options)?;
+    let expected = Expected::for_acceptance(config)?;
     let own = expected.own_report();
     if own.is_none() && !matches!(store, StoreUrl::Postgres(_)) {
         return Ok(

@@ -9,7 +9,7 @@ use std::fs::{self, File};
 use std::io;
 use std::path::{Path, PathBuf};
 
-use firedrill_core::config::{Config, Options, StoreUrl};
+use firedrill_core::config::{Config, StoreUrl};
 use firedrill_runtime::{Clock as _, StoreError, SystemClock, refusal};
 use sqlx::SqliteConnection;
 
@@ -23,7 +23,7 @@ const NODE_SUFFIXES: [&str; 6] =
     [".lock", ".had-money", ".position", ".position.new", ".settled", ".settled-new"];
 
 /// Writes a backup to a new file, or into an existing folder, and returns the report of its verification.
-pub async fn backup(config: &Config, options: &Options, target: &Path) -> Result<String, StoreError> {
+pub async fn backup(config: &Config, target: &Path) -> Result<String, StoreError> {
     let StoreUrl::Sqlite(source) = &config.store.url else {
         return Err(StoreError(format!(
             "[store] url is {}, but --backup copies only SQLite files: for PostgreSQL, use pg_dump",
@@ -32,7 +32,7 @@ pub async fn backup(config: &Config, options: &Options, target: &Path) -> Result
     };
     let failed = |why| StoreError(format!("{source} was not backed up: {why}"));
 
-    let verifier = Verifier::for_node(config, options);
+    let verifier = Verifier::for_node(config);
     let mut snapshot = Snapshot::open(Path::new(source)).await?;
     let copied = copy(&mut snapshot.connection, target).await;
     snapshot.close().await?;

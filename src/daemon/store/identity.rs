@@ -4,7 +4,7 @@
 
 use std::path::Path;
 
-use firedrill_core::config::{Config, LedgerId, Options, StoreUrl};
+use firedrill_core::config::{Config, LedgerId, StoreUrl};
 use firedrill_runtime::node::backend::{Acceptances, LossReport, Writes};
 use firedrill_runtime::{StoreError, refusal};
 use tracing::warn;
@@ -105,22 +105,18 @@ pub(super) struct Expected<'a> {
 }
 
 impl<'a> Expected<'a> {
-    /// Fails if the node could not honour its options.
-    pub(super) fn of(config: &'a Config, options: &Options) -> Result<Self, StoreError> {
-        Self::checked_by(config, options, PositionFile::probe)
+    /// Fails if the node could not honour its settings.
+    pub(super) fn of(config: &'a Config) -> Result<Self, StoreError> {
+        Self::checked_by(config, PositionFile::probe)
     }
 
     /// Like [`Expected::of`], but the state folder may be full or read-only.
-    pub(super) fn for_acceptance(config: &'a Config, options: &Options) -> Result<Self, StoreError> {
-        Self::checked_by(config, options, |file| file.path.with_file_name(".").metadata().map(drop))
+    pub(super) fn for_acceptance(config: &'a Config) -> Result<Self, StoreError> {
+        Self::checked_by(config, |file| file.path.with_file_name(".").metadata().map(drop))
     }
 
-    fn checked_by(
-        config: &'a Config,
-        options: &Options,
-        check_folder: FolderCheck,
-    ) -> Result<Self, StoreError> {
-        let is_guarded = options.ledger_id.is_some() || options.state_folder.is_some();
+    fn checked_by(config: &'a Config, check_folder: FolderCheck) -> Result<Self, StoreError> {
+        let is_guarded = config.store.ledger_id.is_some() || config.store.state_folder.is_some();
         if is_guarded && config.store.url == StoreUrl::Memory {
             return Err(StoreError(
                 "store.ledger_id and store.state_folder protect a durable ledger, but [store] url keeps it in memory: correct the \
@@ -129,7 +125,7 @@ impl<'a> Expected<'a> {
             ));
         }
 
-        let file = PositionFile::of(config, options);
+        let file = PositionFile::of(config);
         let recorded = match &file {
             Some(file) if file.location == Location::StateFolder => read_state(file, check_folder)?,
             Some(file) => file.read().unwrap_or_else(|why| {
@@ -141,7 +137,7 @@ impl<'a> Expected<'a> {
             }),
             None => None,
         };
-        Ok(Self { config, pinned: options.ledger_id, file, recorded })
+        Ok(Self { config, pinned: config.store.ledger_id, file, recorded })
     }
 
     /// The record in `store.state_folder`.
@@ -260,8 +256,8 @@ impl<'a> Expected<'a> {
 /// The same comparisons for `firedrilld --verify`, which reports instead of refusing.
 impl<'a> Expected<'a> {
     /// Unlike [`Expected::of`], this does not test whether the state folder is writable.
-    pub(super) fn read_only(config: &'a Config, options: &Options, report: &mut Report) -> Self {
-        let file = PositionFile::of(config, options);
+    pub(super) fn read_only(config: &'a Config, report: &mut Report) -> Self {
+        let file = PositionFile::of(config);
         let recorded = file.as_ref().and_then(|file| {
             file.read().unwrap_or_else(|why| {
                 let why = refusal::reading(&file.path, &why);
@@ -269,7 +265,7 @@ impl<'a> Expected<'a> {
                 None
             })
         });
-        Self { config, pinned: options.ledger_id, file, recorded }
+        Self { config, pinned: config.store.ledger_id, file, recorded }
     }
 
     /// Returns whether a setting or a position file says which ledger is right.
@@ -350,26 +346,26 @@ fn read_state(file: &PositionFile, check_folder: FolderCheck) -> Result<Option<R
     })
 }
 
-/// Checks the options without opening the store. This serves `firedrilld --check`, and may change.
+/// Checks the settings without opening the store. This serves `firedrilld --check`, and may change.
 #[doc(hidden)]
-pub fn check_options(config: &Config, options: &Options) -> Result<(), StoreError> {
-    super::checked_takeover_timeout(config, options)?;
-    Expected::of(config, options).map(drop)
+pub fn check_settings(config: &Config) -> Result<(), StoreError> {
+    super::checked_takeover_timeout(config)?;
+    Expected::of(config).map(drop)
 }
 
 /// Fails unless the store has the ledger that the node expects. This serves the maintenance commands of `firedrilld`, and may change.
 #[doc(hidden)]
-pub async fn check_identity(config: &Config, options: &Options) -> Result<(), StoreError> {
-    Expected::of(config, options)?.check_store().await
+pub async fn check_identity(config: &Config) -> Result<(), StoreError> {
+    Expected::of(config)?.check_store().await
 }
 
 /// Like [`check_identity`], for a file that is to be moved. This serves `firedrilld --move-from`, and may change.
 #[doc(hidden)]
-pub async fn check_move_source(file: &Path, config: &Config, options: &Options) -> Result<(), StoreError> {
+pub async fn check_move_source(file: &Path, config: &Config) -> Result<(), StoreError> {
     let mut source = config.clone();
     source.store.url = StoreUrl::Sqlite(file.display().to_string());
 
     // A node that has recorded no position may bring only issuance rows, whatever ledger it is pinned to.
-    let expected = Expected::of(&source, options)?;
+    let expected = Expected::of(&source)?;
     if expected.state().is_some() { expected.check_store().await } else { Ok(()) }
 }

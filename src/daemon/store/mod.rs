@@ -34,7 +34,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use firedrill_core::config::{Config, Options, StoreUrl};
+use firedrill_core::config::{Config, StoreUrl};
 use firedrill_core::id::NodeId;
 use firedrill_runtime::node::backend::{RowsBackend, Stores, takeover_timeout};
 use firedrill_runtime::{Clock as _, MemoryStore, Store, StoreError, SystemClock};
@@ -44,7 +44,7 @@ use sqlx::migrate::{MigrateError, Migration, MigrationType, Migrator};
 pub use accept_loss::accept_loss;
 use backend::Backend;
 use identity::Expected;
-pub use identity::{check_identity, check_move_source, check_options};
+pub use identity::{check_identity, check_move_source, check_settings};
 pub use ledger::{Inspector, Ledger, LedgerError, Record};
 pub use moving::move_from;
 pub use offline::{repair, repair_trusting_unverified, seal};
@@ -61,15 +61,15 @@ pub use {
 };
 
 /// Opens what `[store] url` names, for issuance and netting as far as they are on. They share a file.
-pub(crate) async fn open(config: &Config, options: &Options) -> Result<Stores, StoreError> {
+pub(crate) async fn open(config: &Config) -> Result<Stores, StoreError> {
     let seals = Seals::of(config.store.secret.as_ref());
     let Config { issuance, netting, store, .. } = config;
     if issuance.is_none() && netting.is_none() {
         return Ok(Stores::default());
     }
 
-    let expected = Expected::of(config, options)?;
-    let takeover_timeout = checked_takeover_timeout(config, options)?;
+    let expected = Expected::of(config)?;
+    let takeover_timeout = checked_takeover_timeout(config)?;
     match &store.url {
         StoreUrl::Memory => Ok(Stores {
             rows: issuance.as_ref().map(|_| Box::new(MemoryStore::default()) as Box<dyn Store>),
@@ -102,7 +102,8 @@ pub(crate) async fn open(config: &Config, options: &Options) -> Result<Stores, S
             let mut takeover = None;
             let ledger = match netting {
                 Some(_) => {
-                    let mut ledger = Ledger::pooled_in_postgres(url, seals, options.max_connections).await?;
+                    let mut ledger =
+                        Ledger::pooled_in_postgres(url, seals, config.store.max_connections).await?;
                     // These are new connections, and a name or a proxy may lead elsewhere by now.
                     expected.check_opened(&ledger)?;
 
@@ -122,8 +123,8 @@ pub(crate) async fn open(config: &Config, options: &Options) -> Result<Stores, S
 }
 
 /// `netting.takeover_after_ms`, checked against the other settings and the kind of store.
-fn checked_takeover_timeout(config: &Config, options: &Options) -> Result<Option<Duration>, StoreError> {
-    let timeout = takeover_timeout(config, options)?;
+fn checked_takeover_timeout(config: &Config) -> Result<Option<Duration>, StoreError> {
+    let timeout = takeover_timeout(config)?;
     if timeout.is_some() && !matches!(config.store.url, StoreUrl::Postgres(_)) {
         return Err(StoreError(format!(
             "netting.takeover_after_ms needs a ledger that nodes share, and only one can use {}: name a PostgreSQL in [store] url, or \
@@ -158,7 +159,7 @@ pub async fn remove_future_rows(config: &Config) -> Result<String, StoreError> {
             return Err(StoreError("there are no rows on disk: [store] url keeps them in memory".to_owned()));
         }
         StoreUrl::Sqlite(file) => {
-            let opened = Expected::of(config, &Options::default())?.open_file(Path::new(file), seals).await?;
+            let opened = Expected::of(config)?.open_file(Path::new(file), seals).await?;
             let mut store = Sqlite::on(opened, calendar).await?;
             let removed = store.remove_after(last).await?;
             store.close().await;

@@ -12,7 +12,7 @@ use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
-use firedrill_core::config::{Config, LedgerId, Options, StoreUrl};
+use firedrill_core::config::{Config, LedgerId, StoreUrl};
 use firedrill_core::id::NodeId;
 use firedrill_runtime::node::backend::{AcceptanceId, Acceptances, Activation, Served, Site, Writes};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
@@ -148,12 +148,12 @@ pub(super) struct PositionFile {
 
 impl PositionFile {
     /// None if the node has no durable ledger, or no folder to write to.
-    pub(super) fn of(config: &Config, options: &Options) -> Option<Self> {
+    pub(super) fn of(config: &Config) -> Option<Self> {
         let netting = config.netting.as_ref()?;
         let node = config.cluster.node_id.as_ref().map_or("node", |node| node.as_str());
         let name = format!("{}.position", utf8_percent_encode(node, ESCAPED));
 
-        let (path, location) = match (&config.store.url, &options.state_folder) {
+        let (path, location) = match (&config.store.url, &config.store.state_folder) {
             (StoreUrl::Memory, _) => return None,
             (_, Some(folder)) => (Path::new(folder).join(name), Location::StateFolder),
             (StoreUrl::Sqlite(file), None) => (format!("{file}.position").into(), Location::BesideSqlite),

@@ -8,7 +8,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use firedrill_core::config::TlsOptions;
+use firedrill_core::config::TlsConfig;
 use firedrill_runtime::refusal;
 use rustls::client::{Resumption, verify_server_cert_signed_by_trust_anchor, verify_server_name};
 use rustls::crypto::CryptoProvider;
@@ -50,7 +50,7 @@ pub(super) struct Loaded {
 }
 
 impl Loaded {
-    pub(super) fn read(options: &TlsOptions, misrouted: Misrouted) -> Result<Self, TlsError> {
+    pub(super) fn read(options: &TlsConfig, misrouted: Misrouted) -> Result<Self, TlsError> {
         let chain = certificates(CERT_FILE, &options.cert_file)?;
         let validity_s = validity_s(&chain[0]).ok_or_else(|| TlsError {
             key: CERT_FILE,
@@ -69,7 +69,7 @@ impl Loaded {
     }
 
     /// Checks the certificate as a peer with the same settings would, if it forwards to this node at `address`.
-    pub(super) fn verify(&self, options: &TlsOptions, address: Option<IpAddr>) -> Result<(), TlsError> {
+    pub(super) fn verify(&self, options: &TlsConfig, address: Option<IpAddr>) -> Result<(), TlsError> {
         let refuse = |problem: &str, help| {
             let problem = format!("the certificate in {} {problem}", options.cert_file);
             Err(TlsError { key: CERT_FILE, problem, help })
@@ -106,7 +106,7 @@ impl Loaded {
     }
 
     /// Checks the dates of the CA. Peers ignore those of a CA that they trust, but OpenSSL and most other clients do not.
-    pub(super) fn verify_issuer(&self, options: &TlsOptions) -> Result<(), TlsError> {
+    pub(super) fn verify_issuer(&self, options: &TlsConfig) -> Result<(), TlsError> {
         let now_s = UnixTime::now().as_secs();
         let Some(expiry_s) = self.issuer_expiry_s() else { return Ok(()) };
         if self.issuer_validities_s.iter().any(|validity_s| validity_s.contains(&now_s)) {
@@ -138,8 +138,8 @@ impl Loaded {
     }
 }
 
-fn acceptor(options: &TlsOptions, chain: Vec<CertificateDer<'static>>) -> Result<TlsAcceptor, TlsError> {
-    let TlsOptions { cert_file, key_file, .. } = options;
+fn acceptor(options: &TlsConfig, chain: Vec<CertificateDer<'static>>) -> Result<TlsAcceptor, TlsError> {
+    let TlsConfig { cert_file, key_file, .. } = options;
     let unusable = || TlsError {
         key: KEY_FILE,
         problem: format!("{key_file} has no usable private key"),
@@ -176,7 +176,7 @@ fn client_config(authorities: &Arc<RootCertStore>) -> ClientConfig {
 
 /// The content of `tls_ca_file`; empty without that setting.
 fn trusted_certificates(
-    options: &TlsOptions,
+    options: &TlsConfig,
     misrouted: Misrouted,
 ) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     match (&options.ca_file, misrouted) {
@@ -188,7 +188,7 @@ fn trusted_certificates(
     }
 }
 
-fn authorities(options: &TlsOptions, trusted: &[CertificateDer<'static>]) -> Result<RootCertStore, TlsError> {
+fn authorities(options: &TlsConfig, trusted: &[CertificateDer<'static>]) -> Result<RootCertStore, TlsError> {
     let path = options.ca_file.as_deref().unwrap_or_default();
 
     let mut store = RootCertStore::empty();

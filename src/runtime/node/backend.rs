@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64};
-use std::time::Duration;
 
 use firedrill_core::config::{Config, CreditConfig};
 use firedrill_core::id::NodeId;
@@ -42,8 +41,6 @@ pub struct Stores {
     pub ledger: Option<Arc<dyn LedgerBackend>>,
     /// For `netting.takeover_after_ms`. The ledger then has to check the owner of each append.
     pub takeover: Option<Setup>,
-    /// `netting.shutdown_settle_max_ms`; none for its default.
-    pub shutdown_settle_max: Option<Duration>,
 }
 
 /// A ledger that a node can verify. Every transaction has to pass its [`Gate`], except those of [`examine`](Self::examine),

@@ -34,7 +34,7 @@ use std::ops::Deref;
 use std::sync::Arc;
 use std::time::Duration;
 
-use firedrill_core::config::{Config, LedgerId, Options, Secret};
+use firedrill_core::config::{Config, LedgerId, NettingConfig, Secret};
 use firedrill_core::endpoint::Endpoint;
 pub use firedrill_core::issuance::window::{Epoch, Window};
 pub use firedrill_core::netting::error::NettingError;
@@ -138,14 +138,16 @@ impl Node {
         let mut maintenance = JoinSet::new();
         maintenance.spawn(inherit(maintain(handle.clone())));
 
+        let settle_max_ms = config.netting.as_ref().map(|netting| netting.shutdown_settle_max_ms);
+        let settle_max =
+            Duration::from_millis(settle_max_ms.unwrap_or(NettingConfig::SHUTDOWN_SETTLE_MAX_MS));
+
         let mut heartbeats = None;
         if let (Some(setup), Some(netting), Some(config)) = (stores.takeover, &netting, config.netting) {
             let ledger = Arc::clone(&netting.backend);
             heartbeats = Some(Heartbeats::start(handle.clone(), ledger, config.placement, boot_id, setup));
         }
 
-        let default_settle_max = Duration::from_millis(Options::default().shutdown_settle_max_ms);
-        let settle_max = stores.shutdown_settle_max.unwrap_or(default_settle_max);
         Ok(Self { handle, cluster, netting, verifier, maintenance, heartbeats, settle_max })
     }
 
@@ -259,10 +261,13 @@ fn for_driver(config: &Config) -> Config {
         }
     }
 
-    let mut netting = config.netting.clone();
-    if let Some(netting) = &mut netting {
+    let mut for_driver = Config::from(cluster);
+    for_driver.issuance = config.issuance.clone();
+    for_driver.netting = config.netting.clone();
+    if let Some(netting) = &mut for_driver.netting {
+        netting.takeover_after_ms = None;
+        netting.shutdown_settle_max_ms = NettingConfig::SHUTDOWN_SETTLE_MAX_MS;
         netting.archive = None;
     }
-
-    Config { cluster, issuance: config.issuance.clone(), netting, ..Config::default() }
+    for_driver
 }

@@ -5,7 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use firedrill_core::config::{Config, Options};
+use firedrill_core::config::Config;
 use firedrill_core::id::NodeId;
 use firedrill_core::io::Outbox;
 use firedrill_core::netting::machine::Call;
@@ -27,10 +27,9 @@ use crate::task::{inherit, sleep, timeout};
 const HAND_OVER_LIMIT: Duration = Duration::from_secs(2);
 
 /// `netting.takeover_after_ms`, checked against the other settings. None if take-over or netting is off.
-pub fn takeover_timeout(config: &Config, options: &Options) -> Result<Option<Duration>, StoreError> {
-    let Some((netting, timeout_ms)) = config.netting.as_ref().zip(options.takeover_after_ms) else {
-        return Ok(None);
-    };
+pub fn takeover_timeout(config: &Config) -> Result<Option<Duration>, StoreError> {
+    let Some(netting) = &config.netting else { return Ok(None) };
+    let Some(timeout_ms) = netting.takeover_after_ms else { return Ok(None) };
 
     if timeout_ms < TIMEOUT_MS_MIN {
         return Err(StoreError(format!(

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use firedrill_core::config::{Config, KEYS, Key, Kind, Secret};
+use firedrill_core::config::{Config, KEYS, Key, Kind, NettingConfig, Secret};
 use firedrill_core::endpoint::Endpoint;
 use firedrill_core::id::{Incarnation, NodeId, Seq};
 use firedrill_core::io::{EndpointInput, InboundId, Outbox};
@@ -36,6 +36,7 @@ fn other_value(key: &Key) -> String {
         }
         Kind::FilePath => return file("keys.secret", OTHER_SECRET),
         Kind::Bool => "false",
+        Kind::Text if key.name == "ledger_id" => "0000000000000001",
         Kind::Secret | Kind::Secrets | Kind::Tokens => OTHER_SECRET,
         Kind::Name | Kind::Text | Kind::HostNames => "b",
         Kind::ListenAddr if key.section == "cluster" => "[::1]:0",
@@ -67,9 +68,13 @@ async fn booted(config: &Config) -> String {
 
     let mut state = String::new();
     let bound = driver.bind_with(config, |config, seed, recovered, _| {
-        // The core keeps a copy of this section without reading it.
+        // The core keeps a copy of these settings without reading them.
         let mut config = config.clone();
-        config.netting.iter_mut().for_each(|netting| netting.archive = None);
+        if let Some(netting) = &mut config.netting {
+            netting.takeover_after_ms = None;
+            netting.shutdown_settle_max_ms = NettingConfig::SHUTDOWN_SETTLE_MAX_MS;
+            netting.archive = None;
+        }
 
         let mut endpoint = Endpoint::new(&config, seed, recovered, now);
         let inbound = InboundId(1);
@@ -93,10 +98,16 @@ fn unused(config: &Config) -> Vec<&'static str> {
 async fn every_key_takes_effect_or_is_reported_as_unused() {
     let base = booted(&Config::parse(BASE, &BTreeMap::new()).unwrap()).await;
 
-    for key in &KEYS {
+    for key in KEYS {
         let mut env = BTreeMap::from([(key.env(), other_value(key))]);
         if key.name.starts_with("open_") {
             env.insert("FIREDRILL_SERVER__READ_TOKENS".to_owned(), OTHER_SECRET.to_owned());
+        }
+        if key.name.starts_with("tls_") {
+            env.extend(
+                ["CERT", "KEY"]
+                    .map(|name| (format!("FIREDRILL_SERVER__TLS_{name}_FILE"), "node.pem".to_owned())),
+            );
         }
         let config = Config::parse(BASE, &env).unwrap();
 

@@ -31,7 +31,10 @@ fn environment() -> BTreeMap<String, String> {
 fn the_deployed_settings_are_those_of_the_manifest() {
     let mut environment = environment();
     environment.retain(|name, _| !name.starts_with("FIREDRILL_SERVER__"));
-    let (pod, options) = Config::parse_with_options("", &environment).unwrap();
+    let mut pod = Config::parse("", &environment).unwrap();
+
+    // A scenario has a step instead.
+    let takeover_after_ms = pod.netting.as_mut().unwrap().takeover_after_ms.take();
 
     let host = &DEPLOYED.hosts[0];
     assert!(MANIFEST.contains(&format!("\n  replicas: {}\n", DEPLOYED.hosts.len())));
@@ -47,12 +50,9 @@ fn the_deployed_settings_are_those_of_the_manifest() {
     assert_eq!(pod.cluster.seed_names, ["firedrill-peers:7946"]);
     assert!(DEPLOYED.seeds_by_name && Seeds::rule_of(&DEPLOYED.hosts) == Some(Seeds::All));
 
-    let takeover_after = options.takeover_after_ms.map(std::time::Duration::from_millis);
+    let takeover_after = takeover_after_ms.map(std::time::Duration::from_millis);
     assert_eq!(has_step(&DEPLOYED, "takeover").then_some(TAKEOVER_AFTER), takeover_after);
-    assert_eq!(has_step(&DEPLOYED, "state_folder"), options.state_folder.is_some());
-
-    let (_, usual) = Config::parse_with_options("", &BTreeMap::new()).unwrap();
-    assert_eq!(options.shutdown_settle_max_ms, usual.shutdown_settle_max_ms);
+    assert_eq!(has_step(&DEPLOYED, "state_folder"), pod.store.state_folder.is_some());
 }
 
 #[test]

@@ -287,6 +287,8 @@ pub(super) fn config(draw: &mut Draw, hosts: &[Host], epoch_ms: u64) -> NettingC
             limit: if every_ms > 1_000 { 100 } else { draw.pick(&[1, 2, 5, 100]) },
             every_ms,
         },
+        takeover_after_ms: None,
+        shutdown_settle_max_ms: NettingConfig::SHUTDOWN_SETTLE_MAX_MS,
         credit: None,
         archive: None,
     }

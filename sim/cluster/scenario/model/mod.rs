@@ -87,7 +87,10 @@ impl Host {
     /// Its configuration as a node takes it.
     pub fn node_config(&self) -> Config {
         let (issuance, netting) = (self.issuance.clone(), self.netting.clone());
-        Config { issuance, netting, ..self.config.clone().into() }
+        let mut config = Config::from(self.config.clone());
+        config.issuance = issuance;
+        config.netting = netting;
+        config
     }
 
     /// What it is configured with in any of its boots.

@@ -213,6 +213,8 @@ fn netting(config: &NettingConfig) -> Entries {
         chunk_width,
         nodes: _,
         placement: _,
+        takeover_after_ms: _,
+        shutdown_settle_max_ms: _,
         sweep: _,
         credit: _,
         archive: _,

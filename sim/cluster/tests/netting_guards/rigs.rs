@@ -189,6 +189,8 @@ impl Rig {
     pub(super) fn new(lack: Lack) -> Self {
         let (rules, now) = (rules_of(lack), Instant::from_micros(1_000_000));
         let config = NettingConfig {
+            takeover_after_ms: None,
+            shutdown_settle_max_ms: NettingConfig::SHUTDOWN_SETTLE_MAX_MS,
             credit: None,
             archive: None,
             nodes: BTreeMap::new(),

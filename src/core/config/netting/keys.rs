@@ -2,6 +2,7 @@
 
 use super::super::keys::{Differing, Key, Kind};
 use super::{BATCH_MAX_MAX, CHUNK_WIDTH_MAX, EPOCH_MAX_AGE_MS_MIN, LIMIT_MAX, SPAN_MS_MAX};
+use crate::netting::takeover::TIMEOUT_MS_MIN;
 
 pub(in super::super) const ENABLED: Key = Key::new(
     "netting",
@@ -67,6 +68,31 @@ pub(in super::super) const CHUNK_WIDTH: Key = Key::new(
         "Nodes may differ: a settlement keeps the width with which it began, whichever node continues it.",
     ),
 );
+
+pub(in super::super) const TAKEOVER_AFTER_MS: Key = Key {
+    section: "netting",
+    name: "takeover_after_ms",
+    kind: Kind::U64 { min: TIMEOUT_MS_MIN, max: 600_000 },
+    default: None,
+    rule: "from 5000 to 600000; needs PostgreSQL and `sweep.settle_older_than_ms`",
+    doc: "Turns take-over on: when a node's heartbeat in the database has stopped for this long, or most nodes cannot reach it, \
+          its scopes move to the other nodes. If this key is not set, a scope keeps its owner while that node is down.",
+    differing: Differing::Free(
+        "Take-over begins once every node in `netting.nodes` has this key, and ends when one restarts without it. The shortest \
+         value decides when a node is removed.",
+    ),
+};
+
+pub(in super::super) const SHUTDOWN_SETTLE_MAX_MS: Key = Key {
+    section: "netting",
+    name: "shutdown_settle_max_ms",
+    kind: Kind::U64 { min: 1_000, max: 3_600_000 },
+    default: Some("40000"),
+    rule: "from 1000 to 3600000",
+    doc: "The longest time that a stopping node spends on settling its sessions. It gives up earlier after 5 s without progress. \
+          Let the supervisor wait 20 s longer than this before it kills the node. Sessions that remain are orphans.",
+    differing: Differing::Own,
+};
 
 pub(in super::super) const SETTLE_OLDER_THAN_MS: Key = Key::new(
     "netting.sweep",

@@ -41,6 +41,10 @@ pub struct NettingConfig {
     pub batch_max: u16,
     /// Most positions of a chunk, from 1 to 256.
     pub chunk_width: u16,
+    /// How long a node may be silent or unreachable before its scopes move. None keeps the node list fixed.
+    pub takeover_after_ms: Option<u64>,
+    /// How long a shutdown may settle sessions.
+    pub shutdown_settle_max_ms: u64,
     /// Who settles sessions that were left behind.
     pub sweep: SweepConfig,
     /// Who gets what is issued.
@@ -50,6 +54,9 @@ pub struct NettingConfig {
 }
 
 impl NettingConfig {
+    /// The default of `shutdown_settle_max_ms`.
+    pub const SHUTDOWN_SETTLE_MAX_MS: u64 = 40_000;
+
     /// How long a session takes movements.
     pub const fn epoch_max_age(&self) -> Duration {
         Duration::from_millis(self.epoch_max_age_ms)
@@ -94,6 +101,8 @@ pub(super) struct NettingDraft {
     epoch_max_age_ms: Slot<u64>,
     batch_max: Slot<u64>,
     chunk_width: Slot<u64>,
+    takeover_after_ms: Slot<u64>,
+    shutdown_settle_max_ms: Slot<u64>,
     settle_older_than_ms: Slot<u64>,
     limit: Slot<u64>,
     every_ms: Slot<u64>,
@@ -113,6 +122,12 @@ impl NettingDraft {
             Why { least: "a batch has at least one movement", most: "a transaction must end soon" };
         const CHUNK: Why =
             Why { least: "a chunk has at least one position", most: "a transaction must end soon" };
+        const TAKEOVER: Why = Why {
+            least: "a brief outage of the database would look like a dead node",
+            most: "more than ten minutes is probably a typo",
+        };
+        const SETTLE: Why =
+            Why { least: "every shutdown would leave orphans", most: "more than an hour is probably a typo" };
         const BOUND: Why = Why { least: "", most: DAY };
         const LIMIT: Why =
             Why { least: "a sweep looks at one session or more", most: "a sweep must end soon" };
@@ -126,6 +141,8 @@ impl NettingDraft {
             epoch_max_age_ms: reader.number(&keys::EPOCH_MAX_AGE_MS, EPOCH),
             batch_max: reader.number(&keys::BATCH_MAX, BATCH),
             chunk_width: reader.number(&keys::CHUNK_WIDTH, CHUNK),
+            takeover_after_ms: reader.number(&keys::TAKEOVER_AFTER_MS, TAKEOVER),
+            shutdown_settle_max_ms: reader.number(&keys::SHUTDOWN_SETTLE_MAX_MS, SETTLE),
             settle_older_than_ms: reader.number(&keys::SETTLE_OLDER_THAN_MS, BOUND),
             limit: reader.number(&keys::LIMIT, LIMIT),
             every_ms: reader.number(&keys::EVERY_MS, EVERY),
@@ -258,6 +275,8 @@ impl NettingDraft {
             epoch_max_age_ms: self.epoch_max_age_ms.or(EPOCH_MAX_AGE_MS),
             batch_max: small(self.batch_max.or(512)),
             chunk_width: small(self.chunk_width.or(16)),
+            takeover_after_ms: self.takeover_after_ms.some(),
+            shutdown_settle_max_ms: self.shutdown_settle_max_ms.or(NettingConfig::SHUTDOWN_SETTLE_MAX_MS),
             sweep: SweepConfig {
                 settle_older_than_ms: self.settle_older_than_ms.some(),
                 limit: u32::try_from(self.limit.or(100)).unwrap_or(u32::MAX),

@@ -46,6 +46,13 @@ fn each_variable_overrides_the_file_for_its_key_alone() {
         ("FIREDRILL_SERVER__WRITE_TOKENS_FILE", "other/write"),
         ("FIREDRILL_SERVER__OPEN_HEALTH", "true"),
         ("FIREDRILL_SERVER__OPEN_METRICS", "true"),
+        ("FIREDRILL_SERVER__IDLE_TIMEOUT_MS", "30000"),
+        ("FIREDRILL_SERVER__PAYMENT_TOKENS", "another-payment-token"),
+        ("FIREDRILL_SERVER__PAYMENT_TOKENS_FILE", "other/payment"),
+        ("FIREDRILL_SERVER__TLS_CERT_FILE", "other.crt"),
+        ("FIREDRILL_SERVER__TLS_KEY_FILE", "other.key"),
+        ("FIREDRILL_SERVER__TLS_CA_FILE", "other-ca.crt"),
+        ("FIREDRILL_SERVER__TLS_PEER_NAME", "other.internal"),
         ("FIREDRILL_ISSUANCE__ENABLED", "false"),
         ("FIREDRILL_ISSUANCE__ISSUER", "web-3"),
         ("FIREDRILL_ISSUANCE__WIDTH", "3"),
@@ -68,6 +75,8 @@ fn each_variable_overrides_the_file_for_its_key_alone() {
         ("FIREDRILL_NETTING__EPOCH_MAX_AGE_MS", "1500"),
         ("FIREDRILL_NETTING__BATCH_MAX", "9"),
         ("FIREDRILL_NETTING__CHUNK_WIDTH", "5"),
+        ("FIREDRILL_NETTING__TAKEOVER_AFTER_MS", "8000"),
+        ("FIREDRILL_NETTING__SHUTDOWN_SETTLE_MAX_MS", "9500"),
         ("FIREDRILL_NETTING__SWEEP__SETTLE_OLDER_THAN_MS", "5000"),
         ("FIREDRILL_NETTING__SWEEP__LIMIT", "8"),
         ("FIREDRILL_NETTING__SWEEP__EVERY_MS", "600"),
@@ -78,8 +87,14 @@ fn each_variable_overrides_the_file_for_its_key_alone() {
         ("FIREDRILL_NETTING__ARCHIVE__FOLDER", "elsewhere"),
         ("FIREDRILL_STORE__URL", "sqlite:other.db"),
         ("FIREDRILL_STORE__SECRET", "another store secret of some length"),
+        ("FIREDRILL_STORE__LEDGER_ID", "0000000000000002"),
+        ("FIREDRILL_STORE__STATE_FOLDER", "other/state"),
+        ("FIREDRILL_STORE__MAX_CONNECTIONS", "5"),
     ];
-    assert_eq!(others.map(|(name, _)| String::from(name)), KEYS.map(|key| key.env()));
+    assert_eq!(Vec::from_iter(others.map(|(name, _)| name)), Vec::from_iter(KEYS.iter().map(Key::env)));
+    fn tls(config: &mut Config) -> &mut TlsConfig {
+        config.server.tls.as_mut().unwrap()
+    }
     fn issuance(config: &mut Config) -> &mut IssuanceConfig {
         config.issuance.as_mut().unwrap()
     }
@@ -89,7 +104,7 @@ fn each_variable_overrides_the_file_for_its_key_alone() {
     fn netting(config: &mut Config) -> &mut NettingConfig {
         config.netting.as_mut().unwrap()
     }
-    let change: [fn(&mut Config); 52] = [
+    let change: [fn(&mut Config); KEYS.len()] = [
         |c| c.cluster.enabled = false,
         |c| c.cluster.secret = Secret::new("another secret of some length"),
         |c| c.cluster.accepted_secrets = Vec::from([Secret::new("one more secret of some length")]),
@@ -113,6 +128,13 @@ fn each_variable_overrides_the_file_for_its_key_alone() {
         |c| c.server.write_tokens_file = Some("other/write".into()),
         |c| c.server.open_health = true,
         |c| c.server.open_metrics = true,
+        |c| c.server.idle_timeout_ms = 30_000,
+        |c| c.server.payment_tokens = tokens(&["another-payment-token"]),
+        |c| c.server.payment_tokens_file = Some("other/payment".into()),
+        |c| tls(c).cert_file = "other.crt".into(),
+        |c| tls(c).key_file = "other.key".into(),
+        |c| tls(c).ca_file = Some("other-ca.crt".into()),
+        |c| tls(c).peer_name = Some("other.internal".into()),
         |c| c.issuance = None,
         |c| issuance(c).issuer = NodeId::new("web-3").unwrap(),
         |c| issuance(c).width = 3,
@@ -138,6 +160,8 @@ fn each_variable_overrides_the_file_for_its_key_alone() {
         |c| netting(c).epoch_max_age_ms = 1500,
         |c| netting(c).batch_max = 9,
         |c| netting(c).chunk_width = 5,
+        |c| netting(c).takeover_after_ms = Some(8000),
+        |c| netting(c).shutdown_settle_max_ms = 9500,
         |c| netting(c).sweep.settle_older_than_ms = Some(5000),
         |c| netting(c).sweep.limit = 8,
         |c| netting(c).sweep.every_ms = 600,
@@ -148,6 +172,9 @@ fn each_variable_overrides_the_file_for_its_key_alone() {
         |c| netting(c).archive.as_mut().unwrap().folder = Some("elsewhere".into()),
         |c| c.store.url = "sqlite:other.db".parse().unwrap(),
         |c| c.store.secret = Some(Secret::new("another store secret of some length")),
+        |c| c.store.ledger_id = Some(LedgerId::from_stored(2)),
+        |c| c.store.state_folder = Some("other/state".into()),
+        |c| c.store.max_connections = 5,
     ];
     for (variable, change) in others.into_iter().zip(change) {
         let mut expected = expected();

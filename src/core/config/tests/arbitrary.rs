@@ -9,7 +9,7 @@ use super::*;
 /// Text that often gets past the TOML parser: known and unknown keys with values of all types.
 fn plausible() -> impl Strategy<Value = String> {
     let key = prop_oneof![
-        8 => proptest::sample::select(KEYS.map(|key| key.path()).to_vec()),
+        8 => proptest::sample::select(Vec::from_iter(KEYS.iter().map(Key::path))),
         1 => "(cluster|server|issuance|netting|netting\\.sweep|store)\\.[a-z_]{1,12}",
         1 => "[a-z]{1,8}",
     ];

@@ -57,7 +57,7 @@ fn addr(text: &str) -> SocketAddr {
 }
 
 /// A value for each key that differs from its default, failover's apart: as TOML and as a variable.
-const VALUES: [(&str, &str, &str); 52] = [
+const VALUES: &[(&str, &str, &str)] = &[
     ("cluster.enabled", "true", "true"),
     ("cluster.secret", "\"correct horse battery\"", "correct horse battery"),
     (
@@ -90,6 +90,13 @@ const VALUES: [(&str, &str, &str); 52] = [
     ("server.write_tokens_file", "\"tokens/write\"", "tokens/write"),
     ("server.open_health", "false", "false"),
     ("server.open_metrics", "false", "false"),
+    ("server.idle_timeout_ms", "20000", "20000"),
+    ("server.payment_tokens", "[\"pay-pay-pay-pay-pay\"]", "pay-pay-pay-pay-pay"),
+    ("server.payment_tokens_file", "'tokens/payment'", "tokens/payment"),
+    ("server.tls_cert_file", "'node.crt'", "node.crt"),
+    ("server.tls_key_file", "'node.key'", "node.key"),
+    ("server.tls_ca_file", "'ca.crt'", "ca.crt"),
+    ("server.tls_peer_name", "'peers.internal'", "peers.internal"),
     ("issuance.enabled", "true", "true"),
     ("issuance.issuer", "\"web-2\"", "web-2"),
     ("issuance.width", "2", "2"),
@@ -116,6 +123,8 @@ const VALUES: [(&str, &str, &str); 52] = [
     ("netting.epoch_max_age_ms", "2000", "2000"),
     ("netting.batch_max", "8", "8"),
     ("netting.chunk_width", "4", "4"),
+    ("netting.takeover_after_ms", "7000", "7000"),
+    ("netting.shutdown_settle_max_ms", "9000", "9000"),
     ("netting.sweep.settle_older_than_ms", "4000", "4000"),
     ("netting.sweep.limit", "7", "7"),
     ("netting.sweep.every_ms", "500", "500"),
@@ -126,6 +135,9 @@ const VALUES: [(&str, &str, &str); 52] = [
     ("netting.archive.folder", "'archive'", "archive"),
     ("store.url", "\"postgres://ann:hunter2@db/ledger\"", "postgres://ann:hunter2@db/ledger"),
     ("store.secret", "'a store secret of some length'", "a store secret of some length"),
+    ("store.ledger_id", "'FF00000000000001'", "ff00000000000001"),
+    ("store.state_folder", "'state'", "state"),
+    ("store.max_connections", "4", "4"),
 ];
 
 fn facts(facts: &[(&str, &str)]) -> Facts {
@@ -158,6 +170,15 @@ fn expected() -> Config {
             write_tokens_file: Some("tokens/write".into()),
             open_health: false,
             open_metrics: false,
+            payment_tokens: tokens(&["pay-pay-pay-pay-pay"]),
+            payment_tokens_file: Some("tokens/payment".into()),
+            tls: Some(TlsConfig {
+                cert_file: "node.crt".into(),
+                key_file: "node.key".into(),
+                ca_file: Some("ca.crt".into()),
+                peer_name: Some("peers.internal".into()),
+            }),
+            idle_timeout_ms: 20_000,
         },
         issuance: Some(IssuanceConfig {
             issuer: NodeId::new("web-2").unwrap(),
@@ -185,6 +206,8 @@ fn expected() -> Config {
             epoch_max_age_ms: 2000,
             batch_max: 8,
             chunk_width: 4,
+            takeover_after_ms: Some(7000),
+            shutdown_settle_max_ms: 9000,
             sweep: SweepConfig { settle_older_than_ms: Some(4000), limit: 7, every_ms: 500 },
             credit: Some(CreditConfig {
                 account: Account::new("wallet:treasury").unwrap(),
@@ -197,6 +220,9 @@ fn expected() -> Config {
         store: StoreConfig {
             url: "postgres://ann:hunter2@db/ledger".parse().unwrap(),
             secret: Some(Secret::new("a store secret of some length")),
+            ledger_id: "ff00000000000001".parse().ok(),
+            state_folder: Some("state".into()),
+            max_connections: 4,
         },
     }
 }

@@ -129,3 +129,18 @@ fn what_is_issued_is_credited_in_a_currency() {
     let config = parse(&netting("credit = { account = 'wallet:treasury', currency = 'ZEQ' }")).unwrap();
     assert_eq!(config.netting.unwrap().credit.map(|credit| credit.places), Some(2));
 }
+
+#[test]
+fn mistakes_in_the_guards_of_the_store_are_explained() {
+    for (line, expected) in [
+        ("ledger_id = 'ff'", "16 hexadecimal digits"),
+        ("ledger_id = '+f00000000000001'", "16 hexadecimal digits"),
+        ("ledger_id = 1000000000000001", "must be a string"),
+        ("state_folder = ''", "name a folder"),
+        ("max_connections = 2", "need one each"),
+        ("ledgerid = 'ff'", "did you mean ledger_id?"),
+    ] {
+        let problem = problem(&format!("[store]\n{line}"));
+        assert!(problem.to_string().contains(expected), "{problem}");
+    }
+}

@@ -27,6 +27,7 @@ fn a_value_of_the_wrong_type_says_what_was_expected_and_what_was_found() {
             Kind::Bool => (["true"].as_slice(), "must be true or false"),
             Kind::U64 { .. } => (["17"].as_slice(), "must be a whole number"),
             Kind::Secret => (["\"text\""].as_slice(), "must be a string"),
+            Kind::Text if key.name == "tls_peer_name" => (["\"text\""].as_slice(), "must be a DNS name"),
             Kind::Name | Kind::Text => (["\"text\""].as_slice(), "must be a string"),
             Kind::ListenAddr | Kind::DialAddr => (["\"text\""].as_slice(), "must be an address such as"),
             Kind::DialAddrs => (["['text']"].as_slice(), "must be a list of addresses"),

@@ -40,6 +40,8 @@ fn config(nodes: &[&str], bound: Option<u64>) -> NettingConfig {
         batch_max: 4,
         chunk_width: 2,
         sweep: SweepConfig { settle_older_than_ms: bound, limit: 2, every_ms: 5_000 },
+        takeover_after_ms: None,
+        shutdown_settle_max_ms: NettingConfig::SHUTDOWN_SETTLE_MAX_MS,
         credit: None,
         archive: None,
     }

@@ -46,7 +46,7 @@ use std::path::Path;
 use std::sync::{Mutex as Lock, PoisonError};
 use std::time::Duration;
 
-use firedrill_core::config::{CreditConfig, Options};
+use firedrill_core::config::{CreditConfig, StoreConfig};
 use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::netting::names::{Account, Currency, Key};
 use firedrill_core::netting::store::memory::LedgerState;
@@ -250,7 +250,7 @@ impl Ledger {
 
     /// The same, whose rows have these checksums.
     pub(crate) async fn sealed_in_postgres(url: &str, seals: Seals) -> Result<Self, StoreError> {
-        Self::pooled_in_postgres(url, seals, Options::default().max_connections).await
+        Self::pooled_in_postgres(url, seals, StoreConfig::default().max_connections).await
     }
 
     /// The same, for a node with this `store.max_connections`.

@@ -11,7 +11,7 @@ mod report;
 
 use std::path::Path;
 
-use firedrill_core::config::{Config, Options, Secret, StoreUrl};
+use firedrill_core::config::{Config, Secret, StoreUrl};
 use firedrill_runtime::StoreError;
 use firedrill_runtime::node::backend::Acceptance;
 use sqlx::{PgConnection, SqliteConnection};
@@ -28,14 +28,10 @@ use super::table::Db;
 use super::{ledger, postgres, rows};
 
 /// Verifies the store of a node, or a `backup` of it, and returns the report.
-pub async fn verify(
-    config: &Config,
-    options: &Options,
-    backup: Option<&StoreUrl>,
-) -> Result<String, StoreError> {
+pub async fn verify(config: &Config, backup: Option<&StoreUrl>) -> Result<String, StoreError> {
     let url = backup.unwrap_or(&config.store.url);
 
-    let mut verifier = Verifier::for_node(config, options);
+    let mut verifier = Verifier::for_node(config);
     verifier.may_be_older = !is_same_store(url, &config.store.url);
     verifier.run(url).await
 }
@@ -71,9 +67,9 @@ pub(super) struct Verifier<'a> {
 
 impl<'a> Verifier<'a> {
     /// Call this before the snapshot is taken, because a running node goes on to record later positions.
-    pub(super) fn for_node(config: &'a Config, options: &Options) -> Self {
+    pub(super) fn for_node(config: &'a Config) -> Self {
         let mut report = Report::default();
-        let expected = Some(Expected::read_only(config, options, &mut report));
+        let expected = Some(Expected::read_only(config, &mut report));
         Self {
             seals: Seals::of(config.store.secret.as_ref()),
             config: Some(config),

@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::path::Path;
 
 use axum::Router;
-use firedrill_core::config::{Config, Options, Token};
+use firedrill_core::config::{Config, Token};
 use firedrill_daemon::open;
 use firedrill_daemon::routers::{self, Authentication, Misrouted};
 use firedrill_runtime::node::{Key, Outcome, Scope};
@@ -101,12 +101,11 @@ async fn its_routers_mount_beside_those_of_a_service() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 1)]
 async fn a_payment_token_keeps_its_limits_under_a_prefix() {
-    let config = config(&scratch("embedded-payments"), &[]);
-    let mut options = Options::default();
-    options.server.payment_tokens.push(Token::new(TOKEN).unwrap());
+    let mut config = config(&scratch("embedded-payments"), &[]);
+    config.server.payment_tokens.push(Token::new(TOKEN).unwrap());
 
     let node = open(&config).await.unwrap();
-    let tokens = Authentication::tokens_with_options(&config.server, &options).unwrap();
+    let tokens = Authentication::tokens(&config.server).unwrap();
     let address = serve(Router::new().nest("/admin", routers::admin(&node, tokens, Misrouted::Refuse))).await;
 
     let bearer = format!("Bearer {TOKEN}");

@@ -85,7 +85,7 @@ fn the_supervisors_wait_for_the_longest_shutdown() {
     const UNIT: &str = include_str!("../../../../deploy/systemd/firedrilld.service");
     let seconds = |text, key| behind(text, key).next().unwrap().parse::<u64>().unwrap();
 
-    let shutdown_s = firedrill_core::config::Options::default().shutdown_settle_max_ms / 1_000 + 20;
+    let shutdown_s = firedrill_core::config::NettingConfig::SHUTDOWN_SETTLE_MAX_MS / 1_000 + 20;
     assert!(seconds(UNIT, "TimeoutStopSec=") >= shutdown_s);
     assert!(
         seconds(STATEFUL_SET, "terminationGracePeriodSeconds: ")

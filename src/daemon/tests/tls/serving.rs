@@ -168,10 +168,8 @@ fn an_expired_ca_is_reported_as_curl_would_and_does_not_keep_the_node_down() {
 async fn an_embedded_node_refuses_tls_settings() {
     let text = "[cluster]\nenabled = true\nsecret = 'a secret of the tests'\n\
                 [server]\ntls_cert_file = 'tls.crt'\ntls_key_file = 'tls.key'";
-    assert!(Config::parse(text, &BTreeMap::new()).is_err());
-
-    let (config, options) = Config::parse_with_options(text, &BTreeMap::new()).unwrap();
-    let opened = firedrill_daemon::open_with_options(&config, &options).await;
+    let config = Config::parse(text, &BTreeMap::new()).unwrap();
+    let opened = firedrill_daemon::open(&config).await;
     assert!(matches!(opened, Err(StartError::TlsNotServed)));
 }
 
