@@ -16,7 +16,7 @@ use crate::store::migrator;
 use crate::store::sql::Sql;
 
 /// The tables, by version.
-const MIGRATIONS: [(i64, &str, &str); 10] = [
+const MIGRATIONS: [(i64, &str, &str); 11] = [
     (1, "netting", include_str!("../../migrations/postgres/1_netting.sql")),
     (2, "positions", include_str!("../../migrations/postgres/2_positions.sql")),
     (3, "seals", include_str!("../../migrations/postgres/3_seals.sql")),
@@ -27,11 +27,18 @@ const MIGRATIONS: [(i64, &str, &str); 10] = [
     (8, "acceptances", include_str!("../../migrations/postgres/8_acceptances.sql")),
     (9, "reachability", include_str!("../../migrations/postgres/9_reachability.sql")),
     (10, "activation", include_str!("../../migrations/postgres/10_activation.sql")),
+    (
+        11,
+        "replication_and_encoding",
+        include_str!("../../migrations/postgres/11_replication_and_encoding.sql"),
+    ),
 ];
 /// From this version on, no migration has to keep readers out.
 const READERS_STAY: i64 = 3;
-/// From this version on, migrations only add tables, and need no locks.
+/// From this version on, no migration changes the tables of payments.
 const WRITERS_STAY: i64 = 4;
+/// The version whose nodes use `ledger_losses`, which the next migration alters.
+const LOSSES_IN_USE: i64 = 10;
 /// How often the locks are asked for, and how long the other nodes have the tables to themselves in between.
 const TRIES: u32 = 30;
 const PAUSE: Duration = Duration::from_millis(500);
@@ -73,32 +80,21 @@ pub(super) async fn lock_tables(transaction: &mut PgConnection) -> Done<()> {
     let version = "SELECT COALESCE(MAX(version), 0) FROM _sqlx_migrations";
     let version = Columns::of(Sql::fetch(transaction, version.to_owned(), Vec::new()).await?.first())
         .int("the version")?;
-    let latest = MIGRATIONS[MIGRATIONS.len() - 1].0;
-    if !(1..WRITERS_STAY).contains(&version) {
-        return Ok(());
-    }
-    // A transfer reads its posting before it locks accounts, and writes it afterwards.
-    let (rest, mode) = if version < READERS_STAY {
-        ("postings, accounts, movements", "ACCESS EXCLUSIVE")
-    } else {
-        ("accounts, postings, movements", "EXCLUSIVE")
+    let locks = match version {
+        1..WRITERS_STAY => payment_locks(version),
+        // Nodes read this table to verify the store, and queue behind a lock that waits.
+        LOSSES_IN_USE => vec!["SET LOCAL lock_timeout = '200ms'; LOCK TABLE ledger_losses".to_owned()],
+        _ => return Ok(()),
     };
-    // The first lock holds up no node, and is waited for long enough that autovacuum gives way. Whoever waits for `sessions`
-    // holds none of the rest.
-    let locks = format!(
-        "SAVEPOINT locks; \
-         LOCK TABLE sessions, accounts, postings, movements IN SHARE UPDATE EXCLUSIVE MODE; \
-         SET LOCAL lock_timeout = '2s'; \
-         LOCK TABLE sessions IN {mode} MODE; \
-         SELECT set_config('statement_timeout', CAST(CAST(setting AS INT) / 2 + 1 AS TEXT), true) \
-         FROM pg_settings WHERE name = 'deadlock_timeout'"
-    );
-    let rest = format!("LOCK TABLE {rest} IN {mode} MODE");
+
+    let latest = MIGRATIONS[MIGRATIONS.len() - 1].0;
     info!(from = version, to = latest, "upgrading the ledger's tables");
     for _ in 0..TRIES {
         let locked = async {
-            run(transaction, &locks).await?;
-            run(transaction, &rest).await?;
+            run(transaction, "SAVEPOINT locks").await?;
+            for statements in &locks {
+                run(transaction, statements).await?;
+            }
             run(transaction, "SET LOCAL statement_timeout = 0; SET LOCAL lock_timeout = '5s'").await
         };
         match locked.await {
@@ -112,6 +108,27 @@ pub(super) async fn lock_tables(transaction: &mut PgConnection) -> Done<()> {
         "its tables have to be upgraded, and were in use in each of {TRIES} tries; nothing was changed: start again when pg_dump, \
          or the long transaction that pg_stat_activity shows, has ended"
     )))
+}
+
+/// The statements that lock the tables of payments at this version. Each text is sent by itself.
+fn payment_locks(version: i64) -> Vec<String> {
+    // A transfer reads its posting before it locks accounts, and writes it afterwards.
+    let (rest, mode) = if version < READERS_STAY {
+        ("postings, accounts, movements", "ACCESS EXCLUSIVE")
+    } else {
+        ("accounts, postings, movements", "EXCLUSIVE")
+    };
+
+    // The first lock holds up no node, and is waited for long enough that autovacuum gives way. Whoever waits for `sessions`
+    // holds none of the rest.
+    let first = format!(
+        "LOCK TABLE sessions, accounts, postings, movements IN SHARE UPDATE EXCLUSIVE MODE; \
+         SET LOCAL lock_timeout = '2s'; \
+         LOCK TABLE sessions IN {mode} MODE; \
+         SELECT set_config('statement_timeout', CAST(CAST(setting AS INT) / 2 + 1 AS TEXT), true) \
+         FROM pg_settings WHERE name = 'deadlock_timeout'"
+    );
+    vec![first, format!("LOCK TABLE {rest} IN {mode} MODE")]
 }
 
 /// Executes statements without parameters.

@@ -64,6 +64,10 @@ impl<D: Database> Rows<D> {
 pub(super) async fn copy<S: Sql>(sql: &mut S, table: &str) -> Done<String> {
     let name = format!("{table}_before_{}", SystemClock::new().now().wall.unix_micros().max(0));
     sql.execute(format!("CREATE TABLE {name} AS SELECT * FROM {table}"), Vec::new()).await?;
+    if S::IS_SHARED {
+        // The copy has no key. Under a publication, PostgreSQL would refuse to change its rows.
+        sql.execute(format!("ALTER TABLE {name} REPLICA IDENTITY FULL"), Vec::new()).await?;
+    }
     Ok(name)
 }
 

@@ -12,6 +12,7 @@ mod credits;
 mod files;
 mod identity;
 mod locks;
+mod publication;
 mod readiness;
 mod repeat;
 mod restore;
