@@ -1,6 +1,5 @@
 //! Opens the ledger's tables in a PostgreSQL, and brings them up to date.
 
-mod batch;
 mod commits;
 mod confirm;
 mod connect;

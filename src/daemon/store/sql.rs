@@ -1,7 +1,7 @@
 //! What rows and the ledger need from a database: statements with numbered parameters, and rows of texts and whole numbers.
 
 mod pipeline;
-pub(super) mod postgres;
+mod postgres;
 mod sqlite;
 mod statement;
 
@@ -123,7 +123,8 @@ pub(super) trait Sql: Send {
         async { statement.run(self).await.map(drop) }
     }
 
-    /// Executes an INSERT of rows, of which there is at least one: `into` comes before them, `or` after them.
+    /// Executes an INSERT of rows, of which there is at least one: `into` comes before them, `or` after them. Without `or`, a row
+    /// that exists is an error.
     fn insert(
         &mut self,
         into: &str,
@@ -151,6 +152,23 @@ pub(super) trait Sql: Send {
 /// A name as an identifier of SQL.
 pub(super) fn quoted(name: &str) -> String {
     format!("\"{}\"", name.replace('"', "\"\""))
+}
+
+/// Appends a statement to `out`. In place of each `$n`, it calls `write_parameter` with the index of that parameter, from 0.
+fn replace_parameters(
+    out: &mut String,
+    statement: &str,
+    mut write_parameter: impl FnMut(&mut String, usize),
+) {
+    let mut parts = statement.split('$');
+    out.extend(parts.next());
+
+    for part in parts {
+        let rest = part.trim_start_matches(|character: char| character.is_ascii_digit());
+        let number: usize = part[..part.len() - rest.len()].parse().expect("a `$` begins a parameter");
+        write_parameter(out, number - 1);
+        out.push_str(rest);
+    }
 }
 
 /// The parameters of a statement, as sqlx takes them.

@@ -88,7 +88,7 @@ impl<S: Sql> Db<'_, S> {
         Lookup { columns: table.selected(self.seals), table: table.name, condition, keys, locks: false }
     }
 
-    /// Runs statements in order, and in one round trip if the connection can do that.
+    /// Runs statements in order, in as few round trips as the connection needs.
     pub(super) async fn fetch_each(&mut self, statements: Vec<Statement>) -> Done<Replies> {
         // A lookup takes no statement if it has no keys, and several if it has many.
         let mut parts = Vec::new();
@@ -239,7 +239,7 @@ impl<S: Sql> Db<'_, S> {
         let others: Vec<String> = columns.map(is).collect();
         let statement =
             format!("UPDATE {} SET {} WHERE {}", table.name, others.join(", "), keys.join(" AND "));
-        Ok(self.sql.write(Statement::Plain { text: statement, values: row }).await?)
+        Ok(self.sql.write(Statement::Write { text: statement, values: row }).await?)
     }
 
     async fn write(&mut self, table: &Table, rows: Rows, or: &str) -> Done<()> {

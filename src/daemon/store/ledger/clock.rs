@@ -21,7 +21,7 @@ use super::archive::ALONE;
 use super::redate::redate;
 use super::tables::Job;
 use crate::store::columns::{Columns, Done, Failure};
-use crate::store::sql::{Rows, Sql, Statement, Value};
+use crate::store::sql::{Rows, Sql, Value};
 use crate::store::table::{Db, Table};
 
 pub(super) const CLOCK: Table =
@@ -123,13 +123,8 @@ fn missing() -> Failure {
 }
 
 /// The statement with which [`now`] reads the time. It locks no row.
-pub(super) fn reading<S: Sql>() -> Statement {
-    let text = format!(
-        "SELECT ({}), ({}), one, wall_ms, at_ms, redating, seal FROM ledger_clock",
-        S::NOW_MS,
-        S::WHOLE
-    );
-    Statement::Plain { text, values: Vec::new() }
+pub(super) fn reading<S: Sql>() -> String {
+    format!("SELECT ({}), ({}), one, wall_ms, at_ms, redating, seal FROM ledger_clock", S::NOW_MS, S::WHOLE)
 }
 
 /// The ledger's time. Every transaction begins with this, so none works on tables that are being restored.
@@ -137,7 +132,7 @@ pub(super) async fn now<S: Sql>(db: &mut Db<'_, S>, witness: &Witness, timing: T
     if timing == Timing::Begins {
         begin(db).await?;
     }
-    let found = db.fetch_each(vec![reading::<S>()]).await?.rows();
+    let found = db.sql.fetch(reading::<S>(), Vec::new()).await?;
     now_from(db, witness, timing, found).await
 }
 

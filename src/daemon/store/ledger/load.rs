@@ -4,8 +4,8 @@
 //! other. An account that does not exist yet cannot be locked: if two transactions create it at once, the later one starts
 //! again.
 //!
-//! A payment sends its locks and lookups in one round trip. They stay separate statements, because a statement does not see what
-//! was committed while it waited for a lock.
+//! A payment lists all its locks before its lookups. On PostgreSQL, each of the two groups is one statement: a statement does not see
+//! what was committed while it waited for a lock.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -47,7 +47,7 @@ pub(super) async fn load<S: Sql>(
                 load_sessions(db, memory, &which, vec![scope.as_str().into()]).await?;
             }
             if checks_owner {
-                return takeover::take_list(&mut db.fetch_each(takeover::list_statements().into()).await?);
+                return takeover::take_list(&mut db.fetch_each(vec![takeover::list_statement()]).await?);
             }
         }
         Request::Accept { session, movements } => {
@@ -131,15 +131,18 @@ async fn load_transfer<S: Sql>(
     movement: &Movement,
 ) -> Done<()> {
     // Whether a posting or any of its lines exists. Most keys are new, and then nothing else is read.
-    const TRACES: &str =
-        "SELECT id FROM postings WHERE id = $1 UNION ALL SELECT posting FROM lines WHERE posting = $1";
+    const TRACES: &str = "FROM (SELECT id FROM postings WHERE id = $1 UNION ALL SELECT posting FROM lines WHERE posting = $1) AS traces";
 
     let accounts = movement.legs().iter().map(|leg| (&leg.account, &leg.currency)).collect();
     let names = [transfer_id(movement.key())];
 
     // The locks come first, so that a retry waits for an attempt that is under way, and then sees its posting.
     let mut statements = Vec::from(balance_statements(db, &accounts));
-    statements.push(Statement::Plain { text: TRACES.to_owned(), values: vec![names[0].as_str().into()] });
+    statements.push(Statement::Select {
+        columns: "id".to_owned(),
+        from: TRACES.to_owned(),
+        values: vec![names[0].as_str().into()],
+    });
     let mut replies = db.fetch_each(statements).await?;
 
     take_balances(db, memory, &accounts, &mut replies).await?;
@@ -165,14 +168,13 @@ async fn load_accept<S: Sql>(
     let wallets = unread_wallets(memory, movements);
     let wallet_legs = || movements.iter().flat_map(Movement::wallet_legs);
 
-    let mut statements = vec![
-        db.selection(&SESSIONS, &format!("WHERE id = $1{}", S::LOCK), vec![session.as_str().into()]),
-        Statement::Lookup(db.lookup(&MOVEMENTS, IN_SCOPE_OF_SESSION, in_session)),
-    ];
+    let mut statements =
+        vec![db.selection(&SESSIONS, &format!("WHERE id = $1{}", S::LOCK), vec![session.as_str().into()])];
     statements.extend(balance_statements(db, &wallets));
+    statements.push(Statement::Lookup(db.lookup(&MOVEMENTS, IN_SCOPE_OF_SESSION, in_session)));
     statements.push(positions_statement(db, None, wallet_legs()));
     if checks_owner {
-        statements.extend(takeover::list_statements());
+        statements.push(takeover::list_statement());
     }
     let mut replies = db.fetch_each(statements).await?;
 
@@ -182,8 +184,8 @@ async fn load_accept<S: Sql>(
     let Some(scope) = memory.sessions.get(session).map(|session| session.scope.clone()) else {
         return Ok(None);
     };
-    take_keys(db, memory, &scope, &keys, &db.checked(&MOVEMENTS, replies.rows())).await?;
     take_balances(db, memory, &wallets, &mut replies).await?;
+    take_keys(db, memory, &scope, &keys, &db.checked(&MOVEMENTS, replies.rows())).await?;
     take_positions(db, memory, replies.rows())?;
 
     loop {

@@ -6,7 +6,7 @@
 //!
 //! SQLite has one writer at a time, and requests that wait for it share a commit ([`group`]). On PostgreSQL each request is one
 //! transaction, and several run at once: rows are locked before they are read. If two transactions
-//! create the same thing at once, a unique constraint detects it by name, and the later one starts again. A node that
+//! create the same thing at once, the later one finds its key taken, and starts again. A node that
 //! stops in the middle of a transaction, frozen or cut off, blocks the others for at most 3 s.
 //!
 //! For the netting every failure is [`Unavailable`]: nobody knows what was done. The log says why, at most once per

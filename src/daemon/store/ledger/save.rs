@@ -42,7 +42,7 @@ async fn save_sessions<S: Sql>(db: &mut Db<'_, S>, before: &LedgerState, after: 
     }
     for (id, session) in changed().filter(|(id, _)| !before.sessions.contains_key(*id)) {
         db.insert(&SESSIONS, vec![session_row(id, session)?]).await?;
-        db.sql.write(Statement::Plain { text: TURN.to_owned(), values: vec![id.as_str().into()] }).await?;
+        db.sql.write(Statement::Write { text: TURN.to_owned(), values: vec![id.as_str().into()] }).await?;
     }
     Ok(())
 }

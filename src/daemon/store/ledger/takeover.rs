@@ -61,15 +61,17 @@ impl Ledger {
     }
 }
 
-/// The statements that read the list for an append, and keep it as it is until the transaction ends.
-pub(super) fn list_statements() -> [Statement; 2] {
-    // Unlike a shared row lock, this writes nothing, and cannot starve a change of the list.
-    [Statement::of("LOCK TABLE takeover_list IN ROW SHARE MODE"), Statement::of(READ_LIST)]
+/// The statement that reads the list for an append, and keeps it as it is until the transaction ends.
+pub(super) fn list_statement() -> Statement {
+    // The subquery locks no row, but makes the server lock the table in ROW SHARE mode before it takes the statement's snapshot.
+    // Unlike a shared row lock, that writes nothing, and cannot starve a change of the list.
+    const FROM: &str =
+        "FROM takeover_list WHERE NOT EXISTS (SELECT FROM takeover_list WHERE false FOR KEY SHARE)";
+    Statement::Select { columns: "version, nodes".to_owned(), from: FROM.to_owned(), values: Vec::new() }
 }
 
-/// Takes the replies to [`list_statements`].
+/// Takes the reply to [`list_statement`].
 pub(super) fn take_list(replies: &mut Replies) -> Done<Option<NodeList>> {
-    let _locked = replies.rows();
     list_of(replies.rows())
 }
 

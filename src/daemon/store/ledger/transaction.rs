@@ -20,20 +20,17 @@ use crate::store::table::Db;
 
 /// How often a transaction is repeated because another one conflicted with it.
 const TRIES_MAX: u32 = 8;
-/// Constraints that two transactions may violate at once: the later one starts again.
-const CONSTRAINTS: [&str; 7] = [
-    "sessions_pkey",
-    "sessions_open",
-    "movements_pkey",
-    "movements_entry",
-    "postings_pkey",
-    "accounts_pkey",
-    "lines_pkey",
-];
-/// PostgreSQL's codes for conflicting transactions.
-const IN_THE_WAY: [&str; 2] = ["40001", "40P01"];
 /// How long a request may wait for an SQLite connection. Its caller has given up by then.
 const QUEUE_TIME_MAX: Duration = ANSWER_PATIENCE;
+
+/// How a transaction on PostgreSQL sends its count in the ledger's position.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Count {
+    /// In one statement with the job's last writes, which saves a round trip.
+    WithWrites,
+    /// In a statement of its own, which shows whether a lock timeout is that of the position.
+    Alone,
+}
 
 /// One connection to an SQLite file, and the queue for it.
 #[derive(Debug)]
@@ -83,8 +80,8 @@ impl Ledger {
                     if job.needs_snapshot() { "BEGIN ISOLATION LEVEL REPEATABLE READ" } else { "BEGIN" };
                 let deadline = Deadline::default();
                 let work = async {
-                    self.on_postgres(pool, pool.place(job.priority()).await?, begin.into(), job, &deadline)
-                        .await
+                    let place = pool.place(job.priority()).await?;
+                    self.on_postgres(pool, place, begin.into(), job, Count::Alone, &deadline).await
                 };
                 deadline.enforce(work).await
             }
@@ -132,6 +129,7 @@ impl Ledger {
         let began = Instant::now();
         let clock_reading = clock::reading::<PgConnection>();
         let opening = Opening { begin: BEGIN_IMPATIENT, first: Some(&clock_reading) };
+        let mut count = Count::WithWrites;
 
         loop {
             job.locked = self.locked.wait(pool, &self.gate, request).await?;
@@ -151,9 +149,10 @@ impl Ledger {
                 continue;
             }
 
-            let mut done = self.on_postgres(pool, place, opening, &job, deadline).await;
+            let mut done = self.on_postgres(pool, place, opening, &job, count, deadline).await;
             deadline.transaction_ended();
             if is_lock_timeout(&done) {
+                count = Count::Alone;
                 done = self
                     .locked
                     .diagnose(pool, &self.gate, request)
@@ -174,6 +173,7 @@ impl Ledger {
         mut place: Place<'a>,
         opening: Opening<'_>,
         job: &J,
+        count: Count,
         deadline: &Deadline,
     ) -> Result<J::Output, LedgerError> {
         let mut tries = 1;
@@ -192,11 +192,12 @@ impl Ledger {
                 let mut db = Db { sql: &mut pipeline, seals: &self.seals };
                 let answer = tables::carry_out(&mut db, &self.witness, job, clock_rows).await?;
 
-                // The count is the last statement of a round trip, which also has the job's last writes.
+                if count == Count::Alone {
+                    db.sql.flush().await?;
+                }
                 let counted =
                     if job.is_counted() { writes::count(&self.position, db.sql).await } else { Ok(None) };
-                let progress = pipeline.progress();
-                has_count_failed = progress.completed + 1 == progress.submitted;
+                has_count_failed = count == Count::Alone && counted.is_err();
                 let counted = counted?;
                 pipeline.flush().await?;
 
@@ -298,10 +299,8 @@ fn is_lock_timeout<T>(done: &Result<T, LedgerError>) -> bool {
 
 /// Whether this transaction conflicted with another one and did nothing.
 fn is_in_the_way(why: &Failure) -> bool {
-    let Failure::Database(why) = why else { return false };
-    let Some(why) = why.as_database_error() else { return false };
-    why.code().is_some_and(|code| IN_THE_WAY.contains(&&*code))
-        || why.constraint().is_some_and(|name| CONSTRAINTS.contains(&name))
+    const CODES: [&str; 3] = [code::UNIQUE_VIOLATION, code::SERIALIZATION_FAILURE, code::DEADLOCK];
+    matches!(why, Failure::Database(why) if has_code(why, &CODES))
 }
 
 #[cfg(test)]

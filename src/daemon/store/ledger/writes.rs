@@ -3,7 +3,7 @@
 use firedrill_runtime::node::backend::{Acceptances, Position, Slot, Writes};
 
 use crate::store::columns::{Columns, Done, Failure};
-use crate::store::sql::Sql;
+use crate::store::sql::{Sql, Statement};
 
 /// Read the acceptances first: the counts then include those of the latest one.
 pub(in crate::store) async fn read<S: Sql>(sql: &mut S, acceptances: &Acceptances) -> Done<Writes> {
@@ -23,7 +23,8 @@ pub(super) async fn count<'a, S: Sql>(position: &'a Position, sql: &mut S) -> Do
                              ON CONFLICT (node, slot) DO UPDATE SET writes = ledger_writes.writes + 1 RETURNING writes";
     let Some(slot) = position.reserve() else { return Ok(None) };
 
-    let found = sql.fetch(INCREMENT.to_owned(), vec![slot.node.as_str().into(), slot.number.into()]).await?;
+    let values = vec![slot.node.as_str().into(), slot.number.into()];
+    let found = sql.fetch_each(vec![Statement::Write { text: INCREMENT.to_owned(), values }]).await?.concat();
     let writes = Columns::of(found.first()).count("ledger_writes.writes")?;
     if slot.has_reached(writes) {
         // New transactions would make up for the lost ones in the count, before the next verification sees the loss.

@@ -5,25 +5,26 @@
 //! Invariant: a connection has one session of the server to itself, with [`SETTINGS`].
 
 use std::borrow::Cow;
+use std::collections::BTreeSet;
 use std::fmt;
+use std::future::poll_fn;
 use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::Duration;
 
 use firedrill_runtime::{StoreError, refusal};
 use sqlx::migrate::MigrateError;
-use sqlx::postgres::{PgConnectOptions, PgConnection, PgPoolOptions};
-use sqlx::{AssertSqlSafe, ConnectOptions as _, Connection as _, Executor as _, Row as _};
+use sqlx::postgres::{PgConnectOptions, PgConnection, PgPoolOptions, PgRow};
+use sqlx::{AssertSqlSafe, ConnectOptions as _, Connection as _, Either, Executor as _, Row as _};
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 
-use super::batch::{Prepared, run_commands};
 use super::confirm::confirmed;
 use super::watch::{Backend, Watch};
 use crate::database_url;
 use crate::store::instance::{Instance, fingerprint};
 use crate::store::of_another_version;
-use crate::store::sql::{Batching, Rows, Statement, read};
+use crate::store::sql::{Rows, read};
 
 /// How long to wait for a connection.
 pub(super) const PATIENCE: Duration = Duration::from_secs(5);
@@ -43,8 +44,12 @@ const NOT_SHOWN: &str = "(not shown)";
 
 /// PostgreSQL's codes, as far as the advice differs.
 pub(in crate::store) mod code {
-    /// Errors that another transaction causes: a unique violation, a serialization failure, a deadlock and a lock timeout.
-    pub(in crate::store) const CONTENTION: [&str; 4] = ["23505", "40001", "40P01", LOCK_TIMEOUT];
+    /// Errors that another transaction causes.
+    pub(in crate::store) const CONTENTION: [&str; 4] =
+        [UNIQUE_VIOLATION, SERIALIZATION_FAILURE, DEADLOCK, LOCK_TIMEOUT];
+    pub(in crate::store) const UNIQUE_VIOLATION: &str = "23505";
+    pub(in crate::store) const SERIALIZATION_FAILURE: &str = "40001";
+    pub(in crate::store) const DEADLOCK: &str = "40P01";
     pub(in crate::store) const LOCK_TIMEOUT: &str = "55P03";
     pub(in crate::store) const STARTING: &str = "57P03";
     pub(super) const DIVISION_BY_ZERO: &str = "22012";
@@ -89,6 +94,10 @@ const SETTINGS: [Setting; 11] = [
 /// keepalives, and the first one that is due after it ends an idle session. PostgreSQL 11 does not have the setting.
 const SET_USER_TIMEOUT: &str = "SELECT set_config('tcp_user_timeout', '10000', false) \
                                 WHERE current_setting('tcp_user_timeout', true) IS NOT NULL;";
+
+/// Keeps bound values, which are those of payments, out of the errors in the server's log. PostgreSQL 12 never logs them there.
+const HIDE_PARAMETERS: &str = "SELECT set_config('log_parameter_max_length_on_error', '0', false) \
+                               WHERE current_setting('log_parameter_max_length_on_error', true) IS NOT NULL;";
 
 /// Makes commits wait at least for the disks of the primary and its synchronous standbys. Only `remote_apply` waits for more.
 /// Each transaction repeats this, because a session's own value would hide a change of the server's. It has to follow
@@ -177,10 +186,12 @@ impl fmt::Debug for Options {
 pub(super) fn options(url: &str) -> Result<Options, StoreError> {
     // PgBouncer refuses `extra_float_digits`, and no column holds a float.
     let sqlx = database_url::parse(url)?.application_name(NAME).extra_float_digits(None);
-    // The text of a batch has the values of payments, which do not belong in the log.
+    // The node reports a slow store itself.
     let sqlx = sqlx.disable_statement_logging();
     let is_ambiguous = database_url::is_ambiguous(url);
-    let set = format!("{SET_USER_TIMEOUT}{RESET_SYNCHRONOUS_COMMIT} SELECT {SET_SYNCHRONOUS_COMMIT};");
+    let set = format!(
+        "{SET_USER_TIMEOUT}{HIDE_PARAMETERS}{RESET_SYNCHRONOUS_COMMIT} SELECT {SET_SYNCHRONOUS_COMMIT};"
+    );
     let sessions = Arc::new(Mutex::new(Sessions::Unknown));
     let watch = Watch::new(&sqlx);
     Ok(Options { sqlx, set, is_ambiguous, sessions, watch }.options(SETTINGS))
@@ -202,25 +213,10 @@ pub(in crate::store) struct Session {
     pub(super) process: i64,
     /// Whether commits waited for synchronous standbys when its latest transaction began.
     pub(super) has_standbys: bool,
-    prepared: Prepared,
+    /// The names of the queries that it has prepared for the beginning of a transaction.
+    prepared: BTreeSet<String>,
     /// The result of the statement with which its latest transaction began.
     pub(super) first_rows: Option<Result<Rows, sqlx::Error>>,
-}
-
-impl Batching for Session {
-    type Sql = PgConnection;
-
-    fn sql(&mut self) -> &mut PgConnection {
-        &mut self.connection
-    }
-
-    async fn run_batch(
-        &mut self,
-        statements: Vec<Statement>,
-        replies: &mut Vec<Rows>,
-    ) -> Result<(), sqlx::Error> {
-        self.prepared.run(&mut self.connection, statements, replies).await
-    }
 }
 
 impl Session {
@@ -262,7 +258,7 @@ impl Session {
             tables: 0,
             process: 0,
             has_standbys: false,
-            prepared: Prepared::default(),
+            prepared: BTreeSet::new(),
             first_rows: None,
         })
     }
@@ -272,19 +268,24 @@ impl Session {
         self.begin_reading(begin, None).await
     }
 
-    /// Like [`Session::begin`], and then runs `first`, which must only read. Its failure is one of the transaction, not of the session.
+    /// Like [`Session::begin`], and then runs `first`, a query without parameters. Its failure is one of the transaction, not of
+    /// the session.
     pub(super) async fn begin_reading(
         &mut self,
         begin: &str,
-        first: Option<&Statement>,
+        first: Option<&str>,
     ) -> Result<(), sqlx::Error> {
         let mut commands = format!("{begin}; {RESET_SYNCHRONOUS_COMMIT} EXECUTE firedrill_begin;");
         let own_commands = commands.matches(';').count();
         self.first_rows = None;
 
         // Nothing is prepared before the mark is checked, since it would stay behind in a shared session.
-        let reading = first.and_then(|first| self.prepared.command_for(first.clone()));
-        commands.extend(reading.as_deref());
+        let first = first.map(|query| (format!("firedrill_{:016x}", fingerprint(["query", query])), query));
+        if let Some((name, _)) = &first
+            && self.prepared.contains(name)
+        {
+            commands.extend(["EXECUTE ", name]);
+        }
 
         let mut results = Vec::new();
         let ended = run_commands(&mut self.connection, commands, &mut results).await;
@@ -302,17 +303,24 @@ impl Session {
 
         self.first_rows = match first {
             None => return ended,
-            Some(_) if reading.is_some() => {
+            Some((name, _)) if self.prepared.contains(&name) => {
                 Some(ended.and_then(|()| read(results.get(own_commands).ok_or(sqlx::Error::RowNotFound)?)))
             }
-            Some(first) => {
+            Some((name, query)) => {
                 ended?;
-                let mut replies = Vec::new();
-                let ran = self.run_batch(vec![first.clone()], &mut replies).await;
-                Some(ran.map(|()| replies.concat()))
+                Some(self.prepare_and_run(name, query).await)
             }
         };
         Ok(())
+    }
+
+    async fn prepare_and_run(&mut self, name: String, query: &str) -> Result<Rows, sqlx::Error> {
+        let execute = format!("EXECUTE {name}");
+        self.connection.execute(AssertSqlSafe(format!("PREPARE {name} AS {query}"))).await?;
+
+        // A prepared statement outlasts the rollback of its transaction.
+        self.prepared.insert(name);
+        read(&self.connection.fetch_all(AssertSqlSafe(execute)).await?)
     }
 
     /// What its latest transaction began on.
@@ -331,6 +339,24 @@ impl Session {
             done => done.map(drop),
         }
     }
+}
+
+/// Runs a simple query, and appends the rows of each command that has succeeded to `results`.
+async fn run_commands(
+    connection: &mut PgConnection,
+    commands: String,
+    results: &mut Vec<Vec<PgRow>>,
+) -> Result<(), sqlx::Error> {
+    let mut messages = connection.fetch_many(AssertSqlSafe(commands));
+    let mut rows = Vec::new();
+
+    while let Some(message) = poll_fn(|context| messages.as_mut().poll_next(context)).await {
+        match message? {
+            Either::Left(_completed) => results.push(std::mem::take(&mut rows)),
+            Either::Right(row) => rows.push(row),
+        }
+    }
+    Ok(())
 }
 
 /// What the last of these statements returns. None of them is prepared.

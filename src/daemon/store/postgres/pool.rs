@@ -21,7 +21,7 @@ use super::commits::Commits;
 use super::connect::{Options, PATIENCE, Session, code, has_code};
 use crate::store::columns::{Done, Failure};
 use crate::store::instance::Instance;
-use crate::store::sql::{Pipeline, Rows, Statement};
+use crate::store::sql::{Pipeline, Rows};
 
 /// Older connections are replaced, so that they pick up new settings of their role and database.
 const AGE_MAX: Duration = Duration::from_secs(30 * 60);
@@ -45,8 +45,8 @@ pub(in crate::store) enum Priority {
 #[derive(Debug, Clone, Copy)]
 pub(in crate::store) struct Opening<'a> {
     pub(in crate::store) begin: &'a str,
-    /// A statement that goes along with `begin`, and so runs before the instance is verified. It must only read, and lock no row.
-    pub(in crate::store) first: Option<&'a Statement>,
+    /// A query without parameters that goes along with `begin`, and so runs before the instance is verified. It must lock no row.
+    pub(in crate::store) first: Option<&'a str>,
 }
 
 impl<'a> From<&'a str> for Opening<'a> {
@@ -307,8 +307,8 @@ impl Transaction<'_> {
         &mut self.pooled.session.connection
     }
 
-    pub(in crate::store) fn pipeline(&mut self) -> Pipeline<'_, Session> {
-        Pipeline::new(&mut self.pooled.session, Vec::new())
+    pub(in crate::store) fn pipeline(&mut self) -> Pipeline<'_, PgConnection> {
+        Pipeline::new(self.sql(), Vec::new())
     }
 
     /// The rows of [`Opening::first`], if it began with such a statement.

@@ -1,14 +1,14 @@
 //! Saves round trips within a transaction: writes are held back, and go to the database with the next statement.
 //!
-//! Invariant: statements run in the order in which they were given, and none runs after one that failed. Each sees what it would see
-//! if it were sent alone. On PostgreSQL, that includes what was committed while the statement before it waited for a lock.
+//! Invariant: statements take effect in the order in which they were given, and a failure ends them. Each sees the writes before it. On
+//! PostgreSQL, a read also sees what was committed while the statements before it waited for their locks.
 
 use super::{Lookup, Rows, Sql, Statement, Value};
 
 /// The most writes that are held back.
 const HELD_MAX: usize = 16;
 
-/// A connection that can run several statements in one round trip.
+/// A connection that can run several statements in fewer round trips.
 pub(in crate::store) trait Batching: Send {
     type Sql: Sql;
 
@@ -33,11 +33,9 @@ pub(in crate::store) struct Pipeline<'a, C> {
 /// How far a [`Pipeline`] has come.
 #[derive(Debug, Clone, Copy, Default)]
 pub(in crate::store) struct Progress {
-    /// The statements that it was given, apart from those that it still holds.
-    pub(in crate::store) submitted: usize,
-    /// The submitted statements that have succeeded.
+    /// The statements that have succeeded.
     pub(in crate::store) completed: usize,
-    /// The keys and rows of the submitted statements, as a measure of the work.
+    /// The keys and rows of the statements that were sent, as a measure of the work.
     pub(in crate::store) size: usize,
 }
 
@@ -91,7 +89,6 @@ impl<C: Batching> Sql for Pipeline<'_, C> {
         let mut all = std::mem::take(&mut self.held);
         let held = all.len();
         all.extend(statements);
-        self.progress.submitted += all.len();
         self.progress.size += all.iter().map(Statement::size).sum::<usize>();
 
         let expected = all.len();

@@ -1,16 +1,21 @@
 //! Statements to PostgreSQL. Lists of rows go there column by column, so that their length changes no statement.
+//!
+//! Invariant: values are bound parameters. The text of a statement is shown in `pg_stat_activity`, and logged with every error.
+
+mod combined;
 
 use sqlx::postgres::{PgArguments, PgConnection};
 use sqlx::{Arguments as _, AssertSqlSafe};
 
-use super::{Lookup, Rows, Sql, Statement, Value, arguments, read};
+use self::combined::Combined;
+use super::{Batching, Lookup, Rows, Sql, Statement, Value, arguments, read};
 use crate::store::postgres::confirmed;
 
 /// An INSERT of so few rows lists their values, which the server executes faster than it takes arrays apart.
 const LISTED_ROWS_MAX: usize = 2;
 
 /// The value of one `$n`.
-pub(in crate::store) enum Parameter {
+enum Parameter {
     One(Value),
     Array(Vec<Value>),
 }
@@ -24,7 +29,7 @@ impl Parameter {
         }
     }
 
-    pub(in crate::store) fn type_name(&self) -> &'static str {
+    fn type_name(&self) -> &'static str {
         match (self, self.is_text()) {
             (Self::One(_), true) => "TEXT",
             (Self::One(_), false) => "BIGINT",
@@ -80,8 +85,37 @@ impl Sql for PgConnection {
     }
 
     async fn insert(&mut self, into: &str, rows: Rows, or: &str) -> Result<(), sqlx::Error> {
-        let (rows, arrays) = unnested(rows);
-        run(self, format!("{into} {rows} {or}"), bound(arrays)?).await.map(drop)
+        let insert = Statement::Insert { into: into.to_owned(), rows, or: or.to_owned() };
+        Combined::of(vec![insert]).run(self).await.map(drop)
+    }
+}
+
+impl Batching for PgConnection {
+    type Sql = Self;
+
+    fn sql(&mut self) -> &mut Self {
+        self
+    }
+
+    async fn run_batch(
+        &mut self,
+        statements: Vec<Statement>,
+        replies: &mut Vec<Rows>,
+    ) -> Result<(), sqlx::Error> {
+        let mut statements = statements.into_iter().peekable();
+
+        while let Some(first) = statements.next() {
+            let mut group = vec![first];
+            while let Some(next) = statements.next_if(|next| Combined::admits(&group, next)) {
+                group.push(next);
+            }
+
+            match <[Statement; 1]>::try_from(group) {
+                Ok([only]) => replies.push(only.run(self).await?),
+                Err(group) => replies.extend(Combined::of(group).run(self).await?),
+            }
+        }
+        Ok(())
     }
 }
 
@@ -90,11 +124,11 @@ async fn run(sql: &mut PgConnection, statement: String, arguments: PgArguments) 
 }
 
 /// The text of a statement, and its parameters.
-pub(in crate::store) fn parameterised(statement: Statement) -> (String, Vec<Parameter>) {
+fn parameterised(statement: Statement) -> (String, Vec<Parameter>) {
     let each = |values: Vec<Value>| values.into_iter().map(Parameter::One).collect();
 
     match statement {
-        Statement::Plain { text, values } => (text, each(values)),
+        Statement::Plain { text, values } | Statement::Write { text, values } => (text, each(values)),
         Statement::Select { columns, from, values } => (format!("SELECT {columns} {from}"), each(values)),
         Statement::Lookup(lookup) => looked_up(lookup),
         Statement::Insert { into, rows, or } if rows.len() <= LISTED_ROWS_MAX => {
@@ -116,16 +150,13 @@ pub(in crate::store) fn parameterised(statement: Statement) -> (String, Vec<Para
 fn looked_up(Lookup { columns, table, condition, keys, locks }: Lookup) -> (String, Vec<Parameter>) {
     let arrays = by_column(keys);
 
-    // A subquery hides the length of an array. If the server saw that it is short, it would plan the statement anew each time.
-    let hidden =
-        (1..).zip(&arrays).map(|(number, array)| format!("(SELECT ${number}::{})", array.type_name()));
-    let hidden = hidden.collect::<Vec<_>>().join(", ");
+    let unnested = unnest(&arrays);
     let names = (1..=arrays.len()).map(|number| format!("column{number}")).collect::<Vec<_>>().join(", ");
 
     // OFFSET keeps the planner from turning the loop over the keys into a join.
     let lock = if locks { PgConnection::LOCK } else { "" };
     let text = format!(
-        "SELECT found.* FROM unnest({hidden}) AS wanted ({names}), \
+        "SELECT found.* FROM {unnested} AS wanted ({names}), \
          LATERAL (SELECT {columns} FROM {table} WHERE {condition} OFFSET 0{lock}) AS found"
     );
     (text, arrays)
@@ -134,8 +165,15 @@ fn looked_up(Lookup { columns, table, condition, keys, locks }: Lookup) -> (Stri
 /// A query of these rows, column by column. However many there are, PostgreSQL parses and plans it once.
 fn unnested(rows: Rows) -> (String, Vec<Parameter>) {
     let arrays = by_column(rows);
-    let typed = (1..).zip(&arrays).map(|(number, array)| format!("${number}::{}", array.type_name()));
-    (format!("SELECT * FROM unnest({})", typed.collect::<Vec<_>>().join(", ")), arrays)
+    (format!("SELECT * FROM {}", unnest(&arrays)), arrays)
+}
+
+/// A call of `unnest` with these parameters.
+fn unnest(arrays: &[Parameter]) -> String {
+    // A subquery hides the length of an array. If the server saw that it is short, it would plan the statement anew each time.
+    let hidden =
+        (1..).zip(arrays).map(|(number, array)| format!("(SELECT ${number}::{})", array.type_name()));
+    format!("unnest({})", hidden.collect::<Vec<_>>().join(", "))
 }
 
 fn by_column(rows: Rows) -> Vec<Parameter> {

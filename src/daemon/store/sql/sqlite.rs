@@ -6,7 +6,7 @@ use serde_json::Value as Json;
 use sqlx::sqlite::{SqliteArguments, SqliteConnection};
 use sqlx::{AssertSqlSafe, Either, Executor, Row as _};
 
-use super::{Batching, Lookup, Rows, Sql, Statement, Value, arguments, read};
+use super::{Batching, Lookup, Rows, Sql, Statement, Value, arguments, read, replace_parameters};
 
 impl Sql for SqliteConnection {
     const IS_SHARED: bool = false;
@@ -123,7 +123,9 @@ impl Script {
     fn add(&mut self, statement: Statement) {
         let start = self.text.len();
         match statement {
-            Statement::Plain { text, values } => self.add_numbered(&text, &values),
+            Statement::Plain { text, values } | Statement::Write { text, values } => {
+                self.add_numbered(&text, &values)
+            }
             Statement::Select { columns, from, values } => {
                 self.add_numbered(&as_json(&columns, &from), &values)
             }
@@ -145,15 +147,10 @@ impl Script {
 
     /// Replaces each `$n` with `?`, because sqlx would take that number as an index into the parameters of the whole script.
     fn add_numbered(&mut self, text: &str, values: &[Value]) {
-        let mut parts = text.split('$');
-        self.text.extend(parts.next());
-
-        for part in parts {
-            let rest = part.trim_start_matches(|character: char| character.is_ascii_digit());
-            let number: usize = part[..part.len() - rest.len()].parse().expect("a `$` begins a parameter");
-            self.text.extend(["?", rest]);
-            self.parameters.push(values[number - 1].clone());
-        }
+        replace_parameters(&mut self.text, text, |script, index| {
+            script.push('?');
+            self.parameters.push(values[index].clone());
+        });
     }
 }
 

@@ -21,6 +21,11 @@ pub(in crate::store) enum Statement {
         values: Vec<Value>,
     },
     Lookup(Lookup),
+    /// Like `Plain`, for an INSERT or UPDATE that uses no table but the one that it changes.
+    Write {
+        text: String,
+        values: Vec<Value>,
+    },
     /// The arguments of [`Sql::insert`].
     Insert {
         into: String,
@@ -50,15 +55,17 @@ impl Statement {
     /// How many keys or rows it carries. A statement without such a list counts as one.
     pub(super) fn size(&self) -> usize {
         match self {
-            Self::Plain { .. } | Self::Select { .. } => 1,
+            Self::Plain { .. } | Self::Select { .. } | Self::Write { .. } => 1,
             Self::Lookup(Lookup { keys: rows, .. }) | Self::Insert { rows, .. } => rows.len(),
         }
     }
 
-    /// Whether to send it along with others. A large one gains little from that, and its values are cheaper to bind than to quote.
+    /// Whether to send it along with others. A large one gains little from that, and databases limit the number of parameters.
     pub(super) fn is_small(&self) -> bool {
         let rows = match self {
-            Self::Plain { values, .. } | Self::Select { values, .. } => std::slice::from_ref(values),
+            Self::Plain { values, .. } | Self::Select { values, .. } | Self::Write { values, .. } => {
+                std::slice::from_ref(values)
+            }
             Self::Lookup(Lookup { keys: rows, .. }) | Self::Insert { rows, .. } => rows,
         };
         let bytes = |value: &Value| if let Value::Text(text) = value { text.len() } else { 0 };
@@ -68,7 +75,7 @@ impl Statement {
     /// Runs it by itself.
     pub(super) async fn run<S: Sql + ?Sized>(self, sql: &mut S) -> Result<Rows, sqlx::Error> {
         match self {
-            Self::Plain { text, values } => sql.fetch(text, values).await,
+            Self::Plain { text, values } | Self::Write { text, values } => sql.fetch(text, values).await,
             Self::Select { columns, from, values } => sql.select(&columns, &from, values).await,
             Self::Lookup(lookup) => sql.look_up(lookup).await,
             Self::Insert { into, rows, or } => sql.insert(&into, rows, &or).await.map(|()| Rows::new()),

@@ -17,6 +17,7 @@ mod readiness;
 mod repeat;
 mod restore;
 mod server;
+mod server_log;
 mod standby;
 mod synchronous;
 mod takeover;

@@ -42,6 +42,10 @@ impl Server {
         url_at(self.port)
     }
 
+    pub(super) fn log(&self) -> String {
+        std::fs::read_to_string(self.dir.join("log")).unwrap()
+    }
+
     /// Makes a standby that receives nothing after this moment.
     pub(super) fn make_standby(&self) {
         self.make_snapshot();
