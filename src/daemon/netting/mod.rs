@@ -174,8 +174,9 @@ async fn record_all(State(node): State<NodeHandle>, scope: Segment, asked: Asked
     let results = node.record_all(&scope, &movements).await;
 
     // Then the whole list belongs elsewhere.
-    if results.iter().all(|result| result.as_ref().is_err_and(|why| why.retry() == Retry::AtOwner))
-        && let Some(Err(why)) = results.first()
+    let mut routed = results.iter().filter(|result| !matches!(result, Err(CallError::Unstorable { .. })));
+    if routed.clone().all(|result| result.as_ref().is_err_and(|why| why.retry() == Retry::AtOwner))
+        && let Some(Err(why)) = routed.next()
     {
         return Err(refusal_in_scope(&node, &asked, why.clone()));
     }

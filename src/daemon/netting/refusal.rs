@@ -184,6 +184,10 @@ impl From<CallError> for Refusal {
                 "results that you saw after detail.resume, or any if that is missing, may be undone: follow again from there, or from \
                  0, and record the movements that are missing again, under their keys",
             ),
+            CallError::Unstorable { .. } => (
+                StatusCode::UNPROCESSABLE_ENTITY,
+                "nothing was done; use another name, or have the ledger moved to a database with ENCODING 'UTF8'",
+            ),
             CallError::ListManaged => (
                 StatusCode::CONFLICT,
                 "start a node to add it; to remove it, stop it or POST /netting/nodes/NODE/evict",

@@ -82,6 +82,10 @@ impl LedgerBackend for Backend {
         matches!(self.config.store.url, StoreUrl::Postgres(_))
     }
 
+    fn can_store(&self, character: char) -> bool {
+        self.ledger.can_store(character)
+    }
+
     fn gate(&self) -> &Gate {
         &self.ledger.gate
     }

@@ -106,6 +106,7 @@ pub(crate) async fn open(config: &Config) -> Result<Stores, StoreError> {
                         Ledger::pooled_in_postgres(url, seals, config.store.max_connections).await?;
                     // These are new connections, and a name or a proxy may lead elsewhere by now.
                     expected.check_opened(&ledger)?;
+                    ledger.check_names(config)?;
 
                     if let Some(node) = &config.cluster.node_id {
                         let setup = ledger.set_up_takeover(node, takeover_timeout).await;

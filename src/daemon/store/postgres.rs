@@ -1,5 +1,6 @@
 //! Opens the ledger's tables in a PostgreSQL, and brings them up to date.
 
+mod charset;
 mod commits;
 mod confirm;
 mod connect;
@@ -14,6 +15,7 @@ use firedrill_runtime::StoreError;
 use sqlx::Connection as _;
 use sqlx::postgres::PgConnection;
 
+use self::charset::Charset;
 pub(super) use self::confirm::confirmed;
 use self::connect::{Options, PATIENCE, Server, Session, options};
 pub(super) use self::connect::{code, has_code};
@@ -46,11 +48,13 @@ pub(super) async fn open(
         upgrade::take_turn(&mut transaction).await.map_err(|why| server.problem(&why))?;
         let seals = ledger_tables(&server, &mut transaction, seals).await?;
         confirmed(transaction.commit()).await.map_err(|why| server.problem(&why))?;
-        Ok::<_, StoreError>(seals)
-    };
-    let seals = options.watch.guard(upgrading).await??;
 
-    Ok((Pool::new(options, first, max_connections), seals))
+        let charset = Charset::read(&mut first.connection).await.map_err(|why| server.problem(&why))?;
+        Ok::<_, StoreError>((seals, charset))
+    };
+    let (seals, charset) = options.watch.guard(upgrading).await??;
+
+    Ok((Pool::new(options, first, charset, max_connections), seals))
 }
 
 /// Reads which ledger the database has, without creating or migrating anything.

@@ -52,6 +52,11 @@ pub trait LedgerBackend: Ledger {
     /// Whether other nodes can use it at the same time.
     fn is_shared(&self) -> bool;
 
+    /// Whether a name may have this character. A request with another one would fail, along with the rest of its batch.
+    fn can_store(&self, _character: char) -> bool {
+        true
+    }
+
     /// The gate, which the node controls.
     fn gate(&self) -> &Gate;
 

@@ -74,6 +74,12 @@ impl NodeHandle {
             return Err(CallError::TooManyAccounts);
         }
 
+        let named = match &accounts {
+            Accounts::Named(named) => named.as_slice(),
+            Accounts::After(last) => last.as_slice(),
+        };
+        self.check_names(Operation::Balances, named.iter().map(Account::as_str))?;
+
         let Reply::Balances(balances) = self.call(Call::Balances(accounts)).await? else {
             return Err(CONFUSED);
         };
@@ -84,6 +90,7 @@ impl NodeHandle {
     pub async fn statement(&self, query: StatementQuery) -> Result<Statement, CallError> {
         let StatementQuery { account, currency, until_ms, before, limit } = query;
         let limit = limit.clamp(1, LINES_MAX);
+        self.check_names(Operation::Statement, [account.as_str(), currency.as_str()])?;
 
         let request = Request::Statement {
             account: account.clone(),
@@ -119,6 +126,8 @@ impl NodeHandle {
 
     /// The movements of a session, after a check of their hash chain.
     pub async fn journal(&self, session: &SessionId) -> Result<Journal, CallError> {
+        self.check_names(Operation::Movements, [session.as_str()])?;
+
         let answer = self.read(Operation::Movements, Request::Journal { session: session.clone() }).await?;
         if answer == Answer::UnknownSession {
             return Err(NettingError::UnknownSession(session.clone()).into());

@@ -73,6 +73,15 @@ pub enum CallError {
     /// A request for balances names too many accounts.
     #[error("more than {ACCOUNTS_MAX} accounts are named: ask for them in several calls")]
     TooManyAccounts,
+    /// The ledger's database has an encoding other than UTF-8, and cannot store a name in the call.
+    #[error("{name:?} cannot be stored, because the encoding of the ledger's database lacks {character:?}")]
+    #[non_exhaustive]
+    Unstorable {
+        /// The account, currency, key, scope or session.
+        name: String,
+        /// Its first character that the encoding lacks.
+        character: char,
+    },
     /// Take-over is active, so the node list cannot be set by hand.
     #[error("take-over is active, so the node list follows the heartbeats in the database")]
     ListManaged,
@@ -110,7 +119,7 @@ impl CallError {
             Self::PostingsUnlisted { .. } => "LEDGER.ALTERED",
             Self::StatementArchived { .. } => "STATEMENT.ARCHIVED",
             Self::HistoryChanged { .. } => "HISTORY.CHANGED",
-            Self::TooManyAccounts => "OP.MALFORMED",
+            Self::TooManyAccounts | Self::Unstorable { .. } => "OP.MALFORMED",
             Self::ListManaged => "LIST.MANAGED",
             Self::EvictionRefused { .. } => "EVICTION.REFUSED",
         }
@@ -132,6 +141,7 @@ impl CallError {
             | Self::HistoryChanged { .. }
             | Self::ListManaged
             | Self::EvictionRefused { .. }
+            | Self::Unstorable { .. }
             | Self::TooManyAccounts => Retry::Never,
         }
     }

@@ -13,7 +13,8 @@ use firedrill_core::placement::Placement;
 
 use super::error::{CONFUSED, CallError, UNAVAILABLE};
 use super::handle::NodeHandle;
-use super::store_calls::Attempt;
+use super::meter::Operation;
+use super::store_calls::{Attempt, names_in};
 use crate::task::timeout;
 
 /// The name of the fact in `cluster.facts` that says where a node answers HTTP, as in `http=10.0.1.7:8080`.
@@ -120,6 +121,8 @@ impl NodeHandle {
 impl NodeHandle {
     /// Returns the scope's open session, which is opened if there is none. [`record`](Self::record) does that by itself.
     pub async fn open_session(&self, scope: &Scope) -> Result<SessionId, CallError> {
+        self.check_names(Operation::OpenSession, [scope.as_str()])?;
+
         let Reply::Opened(session) = self.call(Call::OpenSession(scope.clone())).await? else {
             return Err(CONFUSED);
         };
@@ -130,6 +133,8 @@ impl NodeHandle {
     ///
     /// A key counts once in a scope, so a repeated call returns the result of the first.
     pub async fn record(&self, scope: &Scope, movement: Movement) -> Result<Recorded, CallError> {
+        self.check_movement(scope, &movement)?;
+
         let attempt = self.attempt()?;
         let reply = self.cluster().call(Call::Record(scope.clone(), movement)).await;
         recorded(&attempt, scope, reply).await
@@ -150,15 +155,29 @@ impl NodeHandle {
         };
         let batch = self.0.next_batch.fetch_add(1, Ordering::Relaxed);
 
+        let checks: Vec<_> = movements.iter().map(|movement| self.check_movement(scope, movement)).collect();
+        let passed = movements.iter().zip(&checks).filter(|(_, check)| check.is_ok());
+        let passed: Vec<Movement> = passed.map(|(movement, _)| movement.clone()).collect();
+        let mut replies = self.cluster().call_all(Call::batch(batch, scope, &passed)).await.into_iter();
+
         let mut results = Vec::with_capacity(movements.len());
-        for reply in self.cluster().call_all(Call::batch(batch, scope, movements)).await {
-            results.push(recorded(&attempt, scope, reply).await);
+        for check in checks {
+            results.push(match check {
+                Ok(()) => recorded(&attempt, scope, replies.next().expect("each call has a reply")).await,
+                Err(why) => Err(why),
+            });
         }
         results
     }
 
+    fn check_movement(&self, scope: &Scope, movement: &Movement) -> Result<(), CallError> {
+        self.check_names(Operation::Record, names_in(movement).chain([scope.as_str()]))
+    }
+
     /// Looks a movement up on any node. `None` does not rule out an attempt that is still under way.
     pub async fn find_movement(&self, scope: &Scope, key: &Key) -> Result<Option<MovementStatus>, CallError> {
+        self.check_names(Operation::Result, [scope.as_str(), key.as_str()])?;
+
         let Reply::Result(verdict) = self.call(Call::Result(scope.clone(), key.clone())).await? else {
             return Err(CONFUSED);
         };
@@ -188,6 +207,7 @@ impl NodeHandle {
 
     /// Settles a session, whichever node wrote it. Nothing is posted twice if that node is still alive.
     pub async fn recover(&self, session: &SessionId) -> Result<Settlement, CallError> {
+        self.check_names(Operation::Recover, [session.as_str()])?;
         settlement(self.call(Call::Recover(session.clone())).await?)
     }
 

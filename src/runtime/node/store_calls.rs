@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use firedrill_core::netting::error::NettingError;
 use firedrill_core::netting::machine::{ANSWER_PATIENCE, Call, Reply};
+use firedrill_core::netting::movement::Movement;
 use firedrill_core::netting::store::{Answer, Request};
 use tracing::warn;
 
@@ -50,6 +51,23 @@ impl NodeHandle {
         Ok(Attempt { admitted: netting.backend.gate().admitted(), netting })
     }
 
+    /// Refuses a call with a name that the ledger cannot store.
+    pub(super) fn check_names<'a>(
+        &self,
+        operation: Operation,
+        names: impl IntoIterator<Item = &'a str>,
+    ) -> Result<(), CallError> {
+        let backend = &self.netting()?.backend;
+
+        for name in names.into_iter().filter(|name| !name.is_ascii()) {
+            if let Some(character) = name.chars().find(|character| !backend.can_store(*character)) {
+                return self
+                    .counted(operation, Err(CallError::Unstorable { name: name.to_owned(), character }));
+            }
+        }
+        Ok(())
+    }
+
     /// Makes a call through the core, whose observer counts it.
     pub(super) async fn call(&self, call: Call) -> Result<Reply, CallError> {
         let attempt = self.attempt()?;
@@ -88,4 +106,10 @@ impl NodeHandle {
         self.meter().called(operation, result.as_ref().map_or_else(CallError::code, |_| ACCEPTED));
         result
     }
+}
+
+/// The key of a movement, and the accounts and currencies of its legs.
+pub(super) fn names_in(movement: &Movement) -> impl Iterator<Item = &str> {
+    let of_legs = movement.legs().iter().flat_map(|leg| [leg.account.as_str(), leg.currency.as_str()]);
+    of_legs.chain([movement.key().as_str()])
 }

@@ -9,6 +9,7 @@ use firedrill_core::netting::store::{Answer, Post, Request};
 use super::error::{CONFUSED, CallError, UNAVAILABLE};
 use super::handle::NodeHandle;
 use super::meter::{Operation, TransferInFlight};
+use super::store_calls::names_in;
 use crate::task::{spawn, timeout};
 
 /// A transfer that is in the ledger.
@@ -35,6 +36,8 @@ impl NodeHandle {
     ///
     /// Reservations do not block it, so a payout can make a recorded movement fail when its session is settled.
     pub async fn transfer(&self, movement: Movement) -> Result<Transferred, CallError> {
+        self.check_names(Operation::Transfer, names_in(&movement))?;
+
         let netting = self.netting()?;
         let key = movement.key().clone();
         let in_flight = TransferInFlight::begin(&self.0.meter);
@@ -63,6 +66,8 @@ impl NodeHandle {
 
     /// Looks a transfer up. `None` does not rule out an attempt that is still under way, nor one that has been archived.
     pub async fn find_transfer(&self, key: &Key) -> Result<Option<Transfer>, CallError> {
+        self.check_names(Operation::FindTransfer, [key.as_str()])?;
+
         let attempt = self.attempt()?;
         let found = attempt.query(attempt.netting.backend.find_transfer(key)).await;
         self.counted(Operation::FindTransfer, found)

@@ -537,9 +537,7 @@ async fn load_accounts_named<S: Sql>(
         }
         Accounts::After(last) => {
             // An account has one row per currency, and is always read completely.
-            let next = format!(
-                "SELECT DISTINCT account FROM accounts WHERE account > $1 ORDER BY account LIMIT {ACCOUNTS_MAX}"
-            );
+            let next = next_accounts::<S>();
             let last = last.as_ref().map_or("", Account::as_str);
             db.find_each(&ACCOUNTS, &format!("WHERE account IN ({next})"), vec![last.into()]).await?
         }
@@ -550,6 +548,26 @@ async fn load_accounts_named<S: Sql>(
         missing::freeze_accounts(db, memory, named).await?;
     }
     Ok(())
+}
+
+/// The query for the page of account names after `$1`, in the order of their UTF-8, which is that of [`Account`].
+fn next_accounts<S: Sql>() -> String {
+    // The index is ordered by the bytes of the database's encoding. In most encodings, that is another order.
+    const HAS_ORDER: &str = "getdatabaseencoding() IN ('UTF8', 'SQL_ASCII', 'LATIN1')";
+
+    let page = |name: &str, condition: &str| {
+        format!(
+            "SELECT account FROM accounts WHERE {condition} GROUP BY account ORDER BY {name} LIMIT {ACCOUNTS_MAX}"
+        )
+    };
+    if !S::IS_SHARED {
+        return page("account", "account > $1");
+    }
+
+    let utf8 = "convert_to(account, 'UTF8')";
+    let by_index = page("account", &format!("{HAS_ORDER} AND account > $1"));
+    let by_sorting = page(utf8, &format!("NOT {HAS_ORDER} AND {utf8} > convert_to($1, 'UTF8')"));
+    format!("({by_index}) UNION ALL ({by_sorting})")
 }
 
 /// Reads the lines of a statement that are asked for.

@@ -46,7 +46,7 @@ use std::path::Path;
 use std::sync::{Mutex as Lock, PoisonError};
 use std::time::Duration;
 
-use firedrill_core::config::{CreditConfig, StoreConfig};
+use firedrill_core::config::{Config, CreditConfig, StoreConfig};
 use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::netting::names::{Account, Currency, Key};
 use firedrill_core::netting::store::memory::LedgerState;
@@ -373,6 +373,37 @@ impl Ledger {
         let age_ms = i64::try_from(age.as_millis()).unwrap_or(i64::MAX);
         let before_ms = self.carry_out(&Aged { age_ms }).await?;
         Ok((self.carry_out(&Old { before_ms }).await?, before_ms))
+    }
+
+    /// Whether a name may have this character.
+    pub(super) fn can_store(&self, character: char) -> bool {
+        match &self.kind {
+            Kind::Memory(_) | Kind::Sqlite { .. } => true,
+            Kind::Postgres(pool) => pool.can_store(character),
+        }
+    }
+
+    /// Refuses settings with a name that the ledger would have to store, and cannot.
+    pub(super) fn check_names(&self, config: &Config) -> Result<(), StoreError> {
+        let mut names = Vec::new();
+        names.extend(config.cluster.node_id.iter().map(|node| ("cluster.node_id", node.as_str())));
+        if let Some(netting) = &config.netting {
+            names.extend(netting.nodes.keys().map(|node| ("netting.nodes", node.as_str())));
+            if let Some(credit) = &netting.credit {
+                names.push(("netting.credit.account", credit.account.as_str()));
+                names.push(("netting.credit.currency", credit.currency.as_str()));
+            }
+        }
+
+        for (key, name) in names {
+            if let Some(character) = name.chars().find(|character| !self.can_store(*character)) {
+                return Err(StoreError(format!(
+                    "{key} has the name {name:?}, and the encoding of the database of [store] url lacks {character:?}: choose \
+                     another name, or use a database with ENCODING 'UTF8'"
+                )));
+            }
+        }
+        Ok(())
     }
 
     /// The id that was drawn for its database; none in memory.

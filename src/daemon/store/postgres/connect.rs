@@ -68,11 +68,17 @@ pub(in crate::store) mod code {
 }
 
 /// What every session is set to: a server with any other setting is not meant for money.
-const SETTINGS: [Setting; 11] = [
+const SETTINGS: [Setting; 15] = [
     // Nodes are found by this name, to which PgBouncer may have added the client's address.
     ("application_name", NAME),
     // As when it connected: a session that was reset may have the database's.
     ("client_encoding", "UTF8"),
+    // Statements are written for the default meaning of literals and of `= NULL`.
+    ("array_nulls", "on"),
+    ("standard_conforming_strings", "on"),
+    ("transform_null_equals", "off"),
+    // A transaction that gives up on a lock goes on in the same session, and `storable_text` catches errors.
+    ("exit_on_error", "off"),
     // A warning is the only sign that a commit has not reached the standbys.
     ("client_min_messages", "notice"),
     ("default_transaction_isolation", "read committed"),

@@ -17,6 +17,7 @@ use sqlx::{Connection as _, Executor as _};
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, SemaphorePermit};
 use tokio::time::{Instant, timeout, timeout_at};
 
+use super::charset::Charset;
 use super::commits::Commits;
 use super::connect::{Options, PATIENCE, Session, code, has_code};
 use crate::store::columns::{Done, Failure};
@@ -62,6 +63,7 @@ pub(in crate::store) struct Pool(Arc<Shared>);
 #[derive(Debug)]
 struct Shared {
     options: Options,
+    charset: Charset,
     size: u16,
     /// One permit for each connection.
     places: Arc<Semaphore>,
@@ -124,7 +126,7 @@ pub(in crate::store) struct Place<'a> {
 
 impl Pool {
     /// `max_connections` is the limit for the whole node, whose issuance rows have a connection of their own.
-    pub(super) fn new(options: Options, first: Session, max_connections: u16) -> Self {
+    pub(super) fn new(options: Options, first: Session, charset: Charset, max_connections: u16) -> Self {
         let size = max_connections.max(3) - 1;
         let state = State {
             database: first.database.clone(),
@@ -136,6 +138,7 @@ impl Pool {
 
         Self(Arc::new(Shared {
             options,
+            charset,
             size,
             places: Arc::new(Semaphore::new(size.into())),
             callers: Semaphore::new((size - 1).into()),
@@ -148,6 +151,11 @@ impl Pool {
 
     fn state(&self) -> MutexGuard<'_, State> {
         self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Whether the encoding of the database has this character.
+    pub(in crate::store) fn can_store(&self, character: char) -> bool {
+        self.0.charset.contains(character)
     }
 
     /// Makes the next transaction open a new connection, in place of an idle one.

@@ -3,6 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
 mod clock;
+mod encodings;
 mod groups;
 mod half_open;
 mod keys;

@@ -93,7 +93,7 @@ async fn a_transfer_and_a_movement_take_five_round_trips_each() {
 
 #[tier::each_store]
 #[tokio::test]
-async fn names_that_look_like_sql_or_arrays_are_stored_as_they_are(backend: Backend) {
+async fn names_that_look_like_sql_or_arrays_are_stored_as_they_are_under_any_settings(backend: Backend) {
     const NAMES: [&str; 12] = [
         "'",
         "''",
@@ -109,10 +109,27 @@ async fn names_that_look_like_sql_or_arrays_are_stored_as_they_are(backend: Back
         "é'¿\\𝄞",
     ];
 
+    // Each changes how PostgreSQL reads statements, or reads or writes values.
+    const SETTINGS: [&str; 12] = [
+        "array_nulls = off",
+        "backslash_quote = off",
+        "bytea_output = escape",
+        "client_encoding = SJIS",
+        "DateStyle = German",
+        "default_transaction_isolation = serializable",
+        "exit_on_error = on",
+        "extra_float_digits = -15",
+        "quote_all_identifiers = on",
+        "standard_conforming_strings = off",
+        "TimeZone = 'Pacific/Chatham'",
+        "transform_null_equals = on",
+    ];
+
     let node = Node::on(backend, "quoting").await;
     if node.file().is_none() {
-        let setting = "ALTER DATABASE accidents_quoting SET standard_conforming_strings = off";
-        node.backdoor().await.write(setting).await;
+        for setting in SETTINGS {
+            node.backdoor().await.write(&format!("ALTER DATABASE accidents_quoting SET {setting}")).await;
+        }
     }
     let ledger = node.ledger().await;
     let mut memory = LedgerState::default();
