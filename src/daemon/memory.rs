@@ -82,30 +82,35 @@ impl Memory {
         mut body: Incoming,
         purpose: Purpose,
     ) -> Result<Option<Received>, Rejection> {
-        // A chunked body does not declare its length.
+        // A chunked body does not declare its length. Its buffer and its charge grow as it arrives.
         let declared = body.size_hint().exact().and_then(|length| usize::try_from(length).ok());
-        let expected = declared.unwrap_or(BODY_BYTES_MAX).min(BODY_BYTES_MAX);
 
         let mut bytes = Vec::new();
-        let mut charge = None;
+        let mut charge: Option<Charge> = None;
         while let Some(data) = next_data(&mut body).await? {
             let length = bytes.len() + data.len();
             if length > BODY_BYTES_MAX {
                 return Err(Rejection::LongBody);
             }
 
-            if length > SMALL_BYTES_MAX && charge.is_none() {
-                charge = self.try_charge(expected, purpose);
+            let covered = charge.as_ref().map_or(SMALL_BYTES_MAX, |charge| charge.bytes);
+            if length > covered {
+                let capacity = declared.unwrap_or(length.next_power_of_two()).min(BODY_BYTES_MAX);
+                charge = self.try_charge(capacity, purpose);
                 if charge.is_none() {
                     // A caller that is still sending would see a reset connection instead of the refusal.
-                    drop(data);
+                    drop((data, bytes));
                     discard(body, length).await?;
                     return Ok(None);
                 }
-                bytes.reserve_exact(expected - bytes.len());
+                bytes.reserve_exact(capacity - bytes.len());
             }
             bytes.extend_from_slice(&data);
         }
+
+        // From here on, a chunked body counts like one with a length.
+        bytes.shrink_to_fit();
+        let charge = charge.map(|_for_capacity| self.charge(bytes.len()));
         Ok(Some(Received { bytes: bytes.into(), charge }))
     }
 }

@@ -147,6 +147,41 @@ fn unfinished_bodies_keep_out_large_requests_but_no_payment_probe_or_forwarded_b
     eventually("the budget is free", || (large(&b).status == 200).then_some(()));
 }
 
+/// Sends the first chunk of a request, and waits until the node has begun to read it.
+fn begin_chunked(node: &Daemon, body: &[u8]) -> TcpStream {
+    let mut stream = TcpStream::connect(node.admin).unwrap();
+    stream.set_read_timeout(Some(PATIENCE)).unwrap();
+    let head = "POST /netting/scopes/s/batch HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\nExpect: 100-continue";
+    let head = format!("{head}\r\n\r\n{:x}\r\n", body.len());
+    stream.write_all(&[head.as_bytes(), body].concat()).unwrap();
+
+    assert_eq!(status(&mut stream), "100");
+    stream.read_exact(&mut [0; " Continue\r\n\r\n".len()]).unwrap();
+    stream
+}
+
+#[test]
+fn chunked_bodies_count_by_what_has_arrived() {
+    let node = start("memory-chunked", "a", &[("a", free::<1>()[0])], MEMORY, &[]);
+    let statuses = |body_bytes: usize| -> Vec<String> {
+        let mut body = json!([pay("small", "external:bank", "wallet:ann", 1)]).to_string().into_bytes();
+        body.resize(body_bytes, b' ');
+
+        let callers: Vec<TcpStream> = (0..40).map(|_| begin_chunked(&node, &body)).collect();
+        let finish = |mut caller: TcpStream| {
+            caller.write_all(b"\r\n0\r\n\r\n").unwrap();
+            status(&mut caller)
+        };
+        callers.into_iter().map(finish).collect()
+    };
+
+    assert_eq!(statuses(25_000), ["200"; 40]);
+
+    // A body that was admitted while it was short cannot grow beyond the budget.
+    let large = statuses(1_100_000);
+    assert!(large.contains(&"200".to_owned()) && large.contains(&"503".to_owned()), "{large:?}");
+}
+
 #[tier::ci]
 #[test]
 fn unread_responses_count_until_the_node_closes_their_connections() {
