@@ -98,6 +98,7 @@ spec:
           ports:
             - { name: http, containerPort: 3000 }
             - { name: gossip, containerPort: 7946 }
+          # The addresses work in IPv4 and IPv6 pods: square brackets may hold either kind, and [::] listens on both.
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
@@ -105,10 +106,9 @@ spec:
             - { name: FIREDRILL_CLUSTER__ENABLED, value: "true" }
             - { name: FIREDRILL_CLUSTER__SECRETS_FILE, value: "/etc/firedrill/secrets" }
             - { name: FIREDRILL_CLUSTER__NODE_ID, value: "$(POD)" }
-            - { name: FIREDRILL_CLUSTER__BIND_ADDR, value: "0.0.0.0:7946" }
-            - { name: FIREDRILL_CLUSTER__ADVERTISE_ADDR, value: "$(IP):7946" }
+            - { name: FIREDRILL_CLUSTER__BIND_ADDR, value: "[$(IP)]:7946" }
             - { name: FIREDRILL_CLUSTER__SEED_PEERS, value: "firedrill-peers:7946" }
-            - { name: FIREDRILL_SERVER__BIND_ADDR, value: "0.0.0.0:3000" }
+            - { name: FIREDRILL_SERVER__BIND_ADDR, value: "[::]:3000" }
             - { name: FIREDRILL_SERVER__HOSTS, value: "firedrill,firedrill.$(NAMESPACE),firedrill.$(NAMESPACE).svc,firedrill.$(NAMESPACE).svc.cluster.local" }
             - { name: FIREDRILL_SERVER__READ_TOKENS_FILE, value: "/etc/firedrill/read.tokens" }
             - { name: FIREDRILL_SERVER__WRITE_TOKENS_FILE, value: "/etc/firedrill/write.tokens" }

@@ -13,7 +13,7 @@
 
 use std::convert::Infallible;
 use std::io;
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -293,7 +293,17 @@ fn busy() -> Response {
 
 /// Like [`TcpListener::bind`], with a longer listen queue.
 pub(crate) fn listen(addr: SocketAddr) -> io::Result<TcpListener> {
-    let socket = if addr.is_ipv4() { TcpSocket::new_v4()? } else { TcpSocket::new_v6()? };
+    listen_with(addr, TcpSocket::new_v6)
+}
+
+fn listen_with(addr: SocketAddr, new_v6: fn() -> io::Result<TcpSocket>) -> io::Result<TcpListener> {
+    let created = if addr.is_ipv4() { TcpSocket::new_v4() } else { new_v6() };
+    if created.is_err() && addr.ip() == Ipv6Addr::UNSPECIFIED {
+        // `[::]` stands for all addresses of both families, also where the kernel has no IPv6.
+        return listen((Ipv4Addr::UNSPECIFIED, addr.port()).into());
+    }
+
+    let socket = created?;
     // On Windows, this option would allow taking over a port that is in use.
     socket.set_reuseaddr(cfg!(unix))?;
     socket.bind(addr)?;
@@ -464,4 +474,17 @@ fn connections_max(files_each: u64) -> u32 {
 #[cfg(not(unix))]
 fn connections_max(_files_each: u64) -> u32 {
     u32::try_from(CONNECTIONS_MAX).unwrap_or(u32::MAX)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn without_ipv6_only_its_wildcard_falls_back_to_ipv4() {
+        let bind = |addr: &str| listen_with(addr.parse().unwrap(), || Err(io::ErrorKind::Unsupported.into()));
+
+        assert_eq!(bind("[::]:0").unwrap().local_addr().unwrap().ip(), Ipv4Addr::UNSPECIFIED);
+        assert_eq!(bind("[::1]:0").unwrap_err().kind(), io::ErrorKind::Unsupported);
+    }
 }

@@ -466,8 +466,14 @@ fn dialable(text: &str) -> Result<SocketAddr, Fault> {
 }
 
 fn address(text: &str) -> Result<SocketAddr, Fault> {
-    text.parse()
-        .map_err(|_| Fault::new(format!("{ADDRESS_EXPECTED}, not {}", quoted(text)), address_hint(text)))
+    let addr = text.parse().ok().or_else(|| bracketed_ipv4(text));
+    addr.ok_or_else(|| Fault::new(format!("{ADDRESS_EXPECTED}, not {}", quoted(text)), address_hint(text)))
+}
+
+/// Reads `[10.0.1.7]:7946`, so that a template such as `[$(IP)]:7946` works with an address of either family.
+fn bracketed_ipv4(text: &str) -> Option<SocketAddr> {
+    let (host, port) = text.strip_prefix('[')?.split_once("]:")?;
+    format!("{host}:{port}").parse().ok().map(SocketAddr::V4)
 }
 
 /// What is probably wrong with a text that is not an address.

@@ -1,10 +1,11 @@
 //! The files in `deploy` name only settings, routes and metrics that a node has. `deploy/check` checks their syntax.
 
 use std::collections::BTreeMap;
+use std::net::{SocketAddr, TcpStream};
 use std::process::Command;
 
 use super::{ISSUANCE, NETTING, ended, node};
-use crate::support::{Daemon, SECRET, eventually, firedrilld, free_addr, postgres, scratch};
+use crate::support::{Daemon, SECRET, eventually, firedrilld, free_addr, postgres, scratch, send};
 
 const STATEFUL_SET: &str = include_str!("../../../../deploy/kubernetes/firedrilld.yaml");
 const IMAGE: &str = include_str!("../../../../deploy/firedrilld.Containerfile");
@@ -18,7 +19,7 @@ fn behind<'a>(text: &'a str, before: &'a str) -> impl Iterator<Item = &'a str> {
 }
 
 /// What the kubelet would start for a pod, with the keys that the page puts into the Secret.
-fn pod(test: &str, number: usize, store_url: &str) -> Command {
+fn pod(test: &str, number: usize, ip: &str, store_url: &str) -> Command {
     let name = format!("firedrill-{number}");
     let mounted = scratch(&format!("{test}-{name}-secret"));
     let secret = |key: &str| {
@@ -53,7 +54,7 @@ fn pod(test: &str, number: usize, store_url: &str) -> Command {
                 }),
             (None, Some("metadata.name")) => name.clone(),
             (None, Some("metadata.namespace")) => "default".to_owned(),
-            (None, Some("status.podIP")) => "127.0.0.1".to_owned(),
+            (None, Some("status.podIP")) => ip.to_owned(),
             (None, _) => secret(behind(source, "key: ").next().unwrap()),
         };
         env.insert(variable, value);
@@ -65,13 +66,14 @@ fn pod(test: &str, number: usize, store_url: &str) -> Command {
 
 #[test]
 fn the_settings_of_the_stateful_set_are_valid_and_fit_the_image() {
-    let mut command = pod("operate-pod-check", 2, "postgres://ann@db/ledger");
+    let mut command = pod("operate-pod-check", 2, "10.0.0.1", "postgres://ann@db/ledger");
     let args = STATEFUL_SET.split("args: [").nth(1).unwrap().split(']').next().unwrap();
     command.args(args.split(", ")).arg("--check");
     let (code, said) = ended(command);
     assert!(code == 0 && !said.contains("note"), "{said}");
     for port in behind(STATEFUL_SET, "containerPort: ") {
-        assert!(STATEFUL_SET.contains(&format!("BIND_ADDR, value: \"0.0.0.0:{port}\"")), "{port}");
+        let is_bound = |line: &str| line.contains("BIND_ADDR") && line.contains(&format!(":{port}\""));
+        assert!(STATEFUL_SET.lines().any(is_bound), "{port}");
         assert!(IMAGE.lines().any(|line| line.starts_with("EXPOSE") && line.contains(port)), "{port}");
     }
     let image = format!("/firedrilld:{}", env!("CARGO_PKG_VERSION"));
@@ -109,10 +111,9 @@ async fn the_pods_of_the_stateful_set_form_a_cluster_and_pass_their_probes_witho
     let addrs = [(); 3].map(|()| free_addr().to_string());
     let pods = [0, 1, 2].map(|number| {
         // One machine has each port once, and no Service.
-        let mut command = pod("operate-pod", number, &url);
+        let mut command = pod("operate-pod", number, "127.0.0.1", &url);
         command.envs([
             ("FIREDRILL_CLUSTER__BIND_ADDR", &*addrs[number]),
-            ("FIREDRILL_CLUSTER__ADVERTISE_ADDR", &*addrs[number]),
             ("FIREDRILL_CLUSTER__SEED_PEERS", &addrs.join(",")),
             ("FIREDRILL_SERVER__BIND_ADDR", "127.0.0.1:0"),
         ]);
@@ -128,6 +129,36 @@ async fn the_pods_of_the_stateful_set_form_a_cluster_and_pass_their_probes_witho
             eventually(route, || (pod.get(route).status == 200).then_some(()));
         }
         assert_eq!(pod.get("/members").status, 401);
+    }
+}
+
+#[tier::needs(postgres)]
+#[tokio::test]
+async fn a_pod_listens_at_its_address_and_publishes_it_whether_that_is_ipv4_or_ipv6() {
+    for (family, ip) in [("ipv4", "127.0.0.1"), ("ipv6", "::1")] {
+        let test = format!("operate_{family}");
+        let mut command = pod(&test, 0, ip, &postgres(&test).await);
+        let [gossip, http] = [(); 2].map(|()| SocketAddr::new(ip.parse().unwrap(), free_addr().port()));
+
+        // Only the ports differ from those of the manifest, and there is no Service.
+        let mut changed = Vec::new();
+        for (name, value) in command.get_envs() {
+            let value = value.unwrap().to_str().unwrap();
+            for (port, own) in [(":7946", gossip), (":3000", http)] {
+                changed.extend(
+                    value.strip_suffix(port).map(|host| (name.to_owned(), format!("{host}:{}", own.port()))),
+                );
+            }
+        }
+        command.envs(changed).env("FIREDRILL_CLUSTER__SEED_PEERS", gossip.to_string());
+        let _running = Daemon::spawn(command);
+
+        TcpStream::connect(gossip).unwrap();
+        let token = format!("Bearer {SECRET}-read.tokens");
+        let members =
+            send(http, "GET", "/members", &[("Authorization", token.as_bytes())], &[]).unwrap().json();
+        assert_eq!(members["members"][0]["addr"], gossip.to_string());
+        assert_eq!(members["members"][0]["facts"]["http"], http.to_string());
     }
 }
 
