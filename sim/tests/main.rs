@@ -4,5 +4,6 @@ mod command;
 mod election;
 mod eventual;
 mod findings;
+mod released;
 mod store;
 mod why;

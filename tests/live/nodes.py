@@ -14,6 +14,7 @@ import time
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import cache
 from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
@@ -90,22 +91,33 @@ class Node:
         }
         self.tls: ssl.SSLContext | None = None
         self.flags: list[str] = []
+        # What callers send. Set it if you configure tokens; otherwise the first start does.
+        self.token: str | None = None
         # A firewall rule can select the packets of a process by its group.
         self.group: int | None = None
         self.boots = 0
         self._process: subprocess.Popen[bytes] | None = None
 
     def environment(self) -> dict[str, str]:
-        return variables("FIREDRILL", {**self.settings, "server.bind_addr": f"127.0.0.1:{self.port}"})
+        settings = self.settings | {"server.bind_addr": f"127.0.0.1:{self.port}"}
+        # The default state folder is below the home directory.
+        return variables("FIREDRILL", settings) | {"HOME": str(self.folder)}
 
-    def check(self, binary: Path) -> None:
-        """Fails unless this binary accepts the node's configuration."""
+    def run(self, binary: Path, flag: str) -> str:
+        """The output of a command that has to succeed with the node's configuration."""
         done = subprocess.run(
-            [binary, "--check"], cwd=self.folder, env=self.environment(), capture_output=True, text=True, check=False
+            [binary, flag], cwd=self.folder, env=self.environment(), capture_output=True, text=True, check=False
         )
-        require(done.returncode == 0, f"--check refuses the configuration of {self.name}:\n{done.stdout}{done.stderr}")
+        require(done.returncode == 0, f"{flag} fails on {self.name}:\n{done.stdout}{done.stderr}")
+        return done.stdout
+
+    def learn_token(self, binary: Path) -> None:
+        """Asks for the cluster's own token. Releases up to 0.1.6 have none, and need none on loopback."""
+        if self.token is None and has_flag(binary, "--print-token"):
+            self.token = self.run(binary, "--print-token").strip()
 
     def spawn(self, binary: Path) -> None:
+        self.learn_token(binary)
         self.boots += 1
         with self._log_path().open("wb") as log:
             self._process = subprocess.Popen(
@@ -169,7 +181,8 @@ class Node:
         except OSError:
             return Response(0, sent=False)
         try:
-            connection.request(method, path, None if body is None else json.dumps(body))
+            headers = {"Authorization": f"Bearer {self.token}"} if self.token else {}
+            connection.request(method, path, None if body is None else json.dumps(body), headers)
             response = connection.getresponse()
             return Response(response.status, response.read().decode())
         except (OSError, http.client.HTTPException):
@@ -235,6 +248,11 @@ def legs(payer: str, payee: str, minor: int) -> list[dict[str, object]]:
         {"account": payer, "currency": "EUR", "minor": -minor},
         {"account": payee, "currency": "EUR", "minor": minor},
     ]
+
+
+@cache
+def has_flag(binary: Path, flag: str) -> bool:
+    return flag in subprocess.run([binary, "--help"], check=True, capture_output=True, text=True).stdout
 
 
 def has_setting(binary: Path, key: str) -> bool:

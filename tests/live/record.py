@@ -1,16 +1,20 @@
 """Records what a release stores and answers, for the tests that keep later versions compatible with it.
 
-    .ci/postgres python3 tests/live/record.py VERSION --firedrilld FIREDRILLD --firedrill FIREDRILL
+    .ci/postgres python3 tests/live/record.py VERSION
 
-The binaries are built from the tag vVERSION, or from `--commit`. This writes `src/daemon/tests/released/VERSION` and
-`tests/released/VERSION`, where the tests find them. It needs `pg_dump` and libfaketime.
+This builds the tag vVERSION, or `--commit`, and writes `src/daemon/tests/released/VERSION` and `tests/released/VERSION`, where the tests
+find them. It needs Linux on x86-64, `pg_dump` and libfaketime.
 
 A store is filled, and its node killed with a session open. The release then starts once more on that store, and its answers are
 recorded. The tests send the same requests to this version, on the same store.
+
+Campaigns find a bug in each of the systems in `subjects`. The tests play their findings, artifacts and `known` lists on the same systems.
 """
 
 import argparse
+import itertools
 import json
+import os
 import re
 import shutil
 import sqlite3
@@ -18,17 +22,19 @@ import subprocess
 import sys
 import tempfile
 import time
-import tomllib
 from collections.abc import Iterator
 from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-from nodes import STORE_SECRET, Node, eventually, has_setting, killed_at_exit, legs, new_database
+from nodes import STORE_SECRET, Node, eventually, killed_at_exit, legs, new_database
 
 ROOT = Path(__file__).resolve().parents[2]
 # Nodes run this far in the past, so that no machine that runs the tests takes their rows for rows from the future.
 DAYS_AGO = 400
+SUBJECTS = Path("tests/live/subjects")
+# tests/released/findings.rs plays the same seeds.
+SEEDS = "0..8"
 # What depends on the machine or the moment; the tests choose their own.
 LOCAL_SETTINGS = ("cluster.bind_addr", "store.url")
 
@@ -186,10 +192,18 @@ def names(node: Node, binary: Path) -> dict[str, list[str]]:
     }
 
 
-def output(command: list[Any], folder: Path = ROOT, codes: tuple[int, ...] = (0,)) -> str:
+def output(command: list[Any], folder: Path = ROOT, codes: tuple[int, ...] = (0,), **variables: str) -> str:
     # Under its bare name, since the command repeats that in what it prints.
     arguments = [Path(command[0]).name, *command[1:]]
-    done = subprocess.run(arguments, executable=command[0], cwd=folder, capture_output=True, text=True, check=False)
+    done = subprocess.run(
+        arguments,
+        executable=command[0],
+        cwd=folder,
+        env=os.environ | variables,
+        capture_output=True,
+        text=True,
+        check=False,
+    )
     if done.returncode not in codes:
         raise SystemExit(f"{command} exited with {done.returncode}:\n{done.stdout}{done.stderr}")
     return done.stdout
@@ -199,25 +213,30 @@ def flags(command: list[Any]) -> list[str]:
     return sorted(set(re.findall(r"^ +(?:-\w, )?(--[a-z-]+)", output([*command, "--help"]), re.MULTILINE)))
 
 
+def keep_evidence(node: Node, out: Path) -> None:
+    """Copies the files in which the node remembers its ledger, with their paths below its folder."""
+    for file in [*node.folder.rglob("*.position"), *node.folder.rglob("*.had-money")]:
+        copy = out / file.relative_to(node.folder)
+        copy.parent.mkdir(parents=True, exist_ok=True)
+        shutil.copyfile(file, copy)
+
+
 def record_store(binary: Path, store: str, secret: bool, out: Path, scratch: Path) -> None:
     out.mkdir(parents=True)
     node = EarlierNode("a", scratch / out.name)
     url = new_database("record") if store == "postgres" else "sqlite:store.db"
     node.settings |= {"store.url": url, "netting.enabled": "true", "netting.nodes": "a=127.0.0.1:3000"}
     if secret:
-        node.settings["store.secret"] = STORE_SECRET
-    credits = has_setting(binary, "netting.credit.account")
+        node.settings |= {"store.secret": STORE_SECRET, "store.state_folder": "state"}
+        (node.folder / "state").mkdir()
     with killed_at_exit([node]):
         # PostgreSQL ages records by its own clock.
-        if store == "sqlite" and has_setting(binary, "netting.archive.folder"):
+        if store == "sqlite":
             fill_archive(node, binary, out)
-        # Issuance rows came to PostgreSQL together with credits.
-        if store == "sqlite" or credits:
-            times = {"silence_z": "9", "pull_z": "2", "check_z": "2", "boot_grace_z": "1"}
-            issuance = {"enabled": "true", "issuer": "a", **times}
-            node.settings |= {f"issuance.{key}": value for key, value in issuance.items()}
-        if credits:
-            node.settings |= {"netting.credit.account": "wallet:treasury", "netting.credit.currency": "ZEQ"}
+        times = {"silence_z": "9", "pull_z": "2", "check_z": "2", "boot_grace_z": "1"}
+        issuance = {"enabled": "true", "issuer": "a", **times}
+        node.settings |= {f"issuance.{key}": value for key, value in issuance.items()}
+        node.settings |= {"netting.credit.account": "wallet:treasury", "netting.credit.currency": "ZEQ"}
         windows = fill(node, binary)
         if store == "postgres":
             dump = output(["pg_dump", "--inserts", "--no-owner", "--no-privileges", url]).splitlines()
@@ -228,6 +247,8 @@ def record_store(binary: Path, store: str, secret: bool, out: Path, scratch: Pat
             with closing(sqlite3.connect(node.folder / "store.db")) as database:
                 database.execute("PRAGMA wal_checkpoint(TRUNCATE)")
             shutil.copyfile(node.folder / "store.db", out / "store.db")
+        keep_evidence(node, out / "evidence")
+
         node.start(binary)
         settings = {key: value for key, value in node.settings.items() if key not in LOCAL_SETTINGS}
         (out / "settings.json").write_text(json.dumps(settings, indent=1) + "\n")
@@ -235,34 +256,14 @@ def record_store(binary: Path, store: str, secret: bool, out: Path, scratch: Pat
         if store == "sqlite" and not secret:
             (out.parent / "names.json").write_text(json.dumps(names(node, binary), indent=1) + "\n")
 
-
-def words(value: object, path: str = "") -> Iterator[str]:
-    """Each key of a scenario, with the key of its table."""
-    if isinstance(value, dict):
-        for key, inner in value.items():
-            yield f"{path}.{key}"
-            yield from words(inner, key)
-    elif isinstance(value, list):
-        for inner in value:
-            yield from words(inner, path)
+        # The exchanges have made payments, so beside these files the recorded store is an outdated backup.
+        node.stop()
+        keep_evidence(node, out / "later-evidence")
 
 
-def record_scenarios(release: str, out: Path) -> None:
-    """The fewest of the release's drills that use every key that any of them uses."""
-    paths = output(["git", "ls-tree", "-r", "--name-only", release, "scenarios"]).split()
-    texts = {path: output(["git", "show", f"{release}:{path}"]) for path in paths if path.endswith(".toml")}
-    used = {path: set(words(tomllib.loads(text))) for path, text in texts.items()}
-    missing = set().union(*used.values())
-    while missing:
-        best = max(used, key=lambda path: len(used[path] & missing) / len(texts[path]))
-        missing -= used[best]
-        (out / Path(best).name).write_text(texts[best])
-
-
-def record_command(release: str, binary: Path, out: Path, scratch: Path) -> None:
+def record_cluster(binary: Path, out: Path, scratch: Path) -> None:
     for folder in ["scenarios", "artifacts", "reports"]:
         (out / folder).mkdir(parents=True)
-    record_scenarios(release, out / "scenarios")
     output([binary, "init"], scratch)
     first = scratch / "scenarios" / "first-drill.toml"
     shutil.copy(first, out / "scenarios")
@@ -275,36 +276,111 @@ def record_command(release: str, binary: Path, out: Path, scratch: Path) -> None
     for shard in [1, 2]:
         fuzz = [binary, "fuzz", "--seeds", "0..8", "--shard", f"{shard}/2", "--format", "json"]
         (out / "reports" / f"shard-{shard}.json").write_text(output(fuzz, scratch))
-    if "--corpus" in flags([binary, "fuzz"]):
-        output([binary, "fuzz", "--seeds", "0..4", "--corpus", out / "corpus"], scratch)
+    output([binary, "fuzz", "--seeds", "0..4", "--corpus", out / "corpus"], scratch)
     listed = output([binary, "--help"]).split("Commands:\n")[1].split("\nOptions:")[0]
     commands = re.findall(r"^  ([a-z]+) ", listed, re.MULTILINE)
     known = {command: flags([binary, command]) for command in commands if command != "help"}
     (out / "flags.json").write_text(json.dumps(known, indent=1) + "\n")
 
 
+def record_findings(command: list[Any], files: list[str], out: Path, scratch: Path) -> None:
+    """Runs a campaign of the first file, and then accepts its failures. The other files are those that it needs."""
+    folder = scratch / out.name
+    folder.mkdir()
+    out.mkdir()
+    drill, *needed = files
+    shutil.copy(ROOT / SUBJECTS / drill, folder / "drill.toml")
+    for name in needed:
+        shutil.copy(ROOT / SUBJECTS / name, folder)
+    # A finding names its command, by a relative path if that is in the folder.
+    command = [shutil.copy(command[0], folder / Path(command[0]).name.split("-")[0]), *command[1:]]
+
+    fuzz = [*command, "fuzz", "drill.toml", "--seeds", SEEDS, "--jobs", "1", "--keep", "findings"]
+    output(fuzz, folder, (1,), IS_DEFECTIVE="1")
+    artifact = min((folder / "findings").glob("*.json"))
+    shutil.copy(artifact, out / "artifact.json")
+    output([*command, "keep", artifact.relative_to(folder).with_suffix(".toml"), "kept"], folder)
+    shutil.copy(folder / "kept" / f"{artifact.stem}.toml", out / "finding.toml")
+    for name in ["drill.toml", *needed]:
+        shutil.copy(folder / name, out)
+
+    run = [*command, "run", f"findings/{artifact.stem}.toml", "--format", "json"]
+    # A test harness prints its own lines before the report.
+    report = output(run, folder, (1,), IS_DEFECTIVE="1").splitlines()[-1]
+    (out / "identity.txt").write_text(json.loads(report)["identity"] + "\n")
+
+    output([*fuzz, "--accept"], folder, IS_DEFECTIVE="1")
+    shutil.copy(folder / "drill.toml", out / "known.toml")
+
+
+def record_subjects(sources: Path, firedrill: Path, out: Path, scratch: Path) -> None:
+    # The subjects get the versions of libraries that the release was tested with.
+    shutil.copy(sources / "Cargo.lock", sources / SUBJECTS)
+
+    def subject(name: str) -> Path:
+        # The identity of a panic has its file, which has to be named as in our own workspace.
+        arguments = ["rustc", "--test", name, "--", "--remap-path-prefix", "tests/../../../..="]
+        return build(sources / SUBJECTS, sources / "target", *arguments)[name]
+
+    as_command = ["--exact", "subject::journal", "--", "--drill"]
+    record_findings([firedrill], ["programs.toml", "app.sh"], out / "programs", scratch)
+    record_findings([subject("turmoil"), *as_command], ["turmoil.toml"], out / "turmoil", scratch)
+    record_findings([subject("machine")], ["machine.toml"], out / "machine", scratch)
+
+    (out / "driver").mkdir()
+    output([subject("driver")], scratch, LOGS=str(out / "driver"))
+
+
+def build(package: Path, target: Path, verb: str, *arguments: str) -> dict[str, Path]:
+    """Returns the executables by the names of their targets."""
+    command = ["cargo", verb, "--target-dir", target, "--message-format", "json-render-diagnostics", *arguments]
+    lines = subprocess.run(list(map(str, command)), cwd=package, stdout=subprocess.PIPE, text=True, check=True).stdout
+    messages = map(json.loads, lines.splitlines())
+    return {built["target"]["name"]: Path(built["executable"]) for built in messages if built.get("executable")}
+
+
+def export(commit: str, sources: Path) -> None:
+    sources.mkdir(parents=True, exist_ok=True)
+    archive = subprocess.run(["git", "archive", commit], cwd=ROOT, stdout=subprocess.PIPE, check=True).stdout
+    subprocess.run(["tar", "-x"], input=archive, cwd=sources, check=True)
+
+    # The subjects are those of this checkout, whose tests will read what they write.
+    for folder in [SUBJECTS, Path("sim/turmoil/tests/isolated/released")]:
+        shutil.copytree(ROOT / folder, sources / folder, dirs_exist_ok=True)
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("release", help="its version, such as 0.1.2")
+    parser.add_argument("release", help="its version, such as 0.1.6")
     parser.add_argument("--commit", help="its sources; default: the tag of the version")
-    parser.add_argument("--firedrilld", type=Path, help="record its stores and answers")
-    parser.add_argument("--firedrill", type=Path, help="record its artifacts, reports and scenarios")
+    parser.add_argument("--binaries", type=Path, help="a folder with its firedrill and firedrilld, to save their build")
     args = parser.parse_args()
-    if args.firedrilld is None and args.firedrill is None:
-        parser.error("name --firedrilld, --firedrill or both")
+
     daemon, command = (ROOT / tests / "released" / args.release for tests in ["src/daemon/tests", "tests"])
-    for binary, out in [(args.firedrilld, daemon), (args.firedrill, command)]:
-        if binary is not None and out.exists():
-            parser.error(f"{out} exists, and what a release wrote does not change: remove it to record it again")
-    with tempfile.TemporaryDirectory() as scratch:
-        if args.firedrill is not None:
-            record_command(args.commit or f"v{args.release}", args.firedrill.resolve(), command, Path(scratch))
-        if args.firedrilld is not None:
-            binary = args.firedrilld.resolve()
-            for store in ["sqlite", "postgres"]:
-                for secret in [False, True] if has_setting(binary, "store.secret") else [False]:
-                    out = daemon / (f"{store}-secret" if secret else store)
-                    record_store(binary, store, secret, out, Path(scratch))
+    if daemon.exists() and command.exists():
+        parser.error(f"{daemon} and {command} exist, and what a release wrote does not change")
+
+    sources = ROOT / "target" / "record" / args.release
+    export(args.commit or f"v{args.release}", sources)
+    if args.binaries:
+        binaries = {name: args.binaries.resolve() / name for name in ["firedrill", "firedrilld"]}
+    else:
+        binaries = build(
+            sources, sources / "target", "build", "--locked", "-p", "firedrill-cli", "-p", "firedrill-daemon"
+        )
+
+    # Each folder appears only once it is complete, so a run that has failed can be repeated.
+    with tempfile.TemporaryDirectory() as temporary:
+        scratch = Path(temporary)
+        if not command.exists():
+            record_cluster(binaries["firedrill"], scratch / "command", scratch)
+            record_subjects(sources, binaries["firedrill"], scratch / "command", scratch)
+            shutil.move(scratch / "command", command)
+        if not daemon.exists():
+            for store, secret in itertools.product(["sqlite", "postgres"], [False, True]):
+                out = scratch / "daemon" / (f"{store}-secret" if secret else store)
+                record_store(binaries["firedrilld"], store, secret, out, scratch)
+            shutil.move(scratch / "daemon", daemon)
     return 0
 
 

@@ -2,7 +2,13 @@
 //!
 //! Each release has a folder here, which `tests/live/record.py` wrote with its real binary. The files never change.
 //!
-//! Absent: stores and HTTP, which the daemon's tests of the same name have.
+//! Absent: stores and HTTP, which the daemon's tests of the same name have. The packages of state machines, turmoil tests and the
+//! driver test their folders themselves.
+
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod findings;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod programs;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -36,7 +42,7 @@ fn released() -> PathBuf {
 
 fn releases() -> Vec<PathBuf> {
     let releases: Vec<_> = entries(&released()).into_iter().filter(|path| path.is_dir()).collect();
-    assert!(releases.len() >= 6, "releases are missing: {releases:?}");
+    assert!(releases.len() >= 7, "releases are missing: {releases:?}");
     releases
 }
 

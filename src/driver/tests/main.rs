@@ -2,4 +2,5 @@
 
 mod log;
 mod network;
+mod released;
 mod support;

@@ -18,6 +18,7 @@ mod ledger;
 mod logs;
 #[path = "../../../examples/registers/mod.rs"]
 mod registers;
+mod released;
 mod repeats;
 mod situations;
 mod threads;
