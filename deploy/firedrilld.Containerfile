@@ -14,6 +14,8 @@ RUN install -d -o 65532 -g 65532 -m 700 /var/lib/firedrill
 USER 65532:65532
 # The default store is a file in the working directory.
 WORKDIR /var/lib/firedrill
+# The default state folder has to outlast the container.
+ENV XDG_STATE_HOME=/var/lib/firedrill/state
 VOLUME /var/lib/firedrill
 EXPOSE 3000 7946
 ENTRYPOINT ["/usr/local/bin/firedrilld"]

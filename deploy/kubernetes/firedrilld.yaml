@@ -99,6 +99,7 @@ spec:
             - { name: http, containerPort: 3000 }
             - { name: gossip, containerPort: 7946 }
           # The addresses work in IPv4 and IPv6 pods: square brackets may hold either kind, and [::] listens on both.
+          # Tokens cross the pod network in clear text, until you apply patches/tls.yaml.
           env:
             - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
             - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
@@ -109,6 +110,7 @@ spec:
             - { name: FIREDRILL_CLUSTER__BIND_ADDR, value: "[$(IP)]:7946" }
             - { name: FIREDRILL_CLUSTER__SEED_PEERS, value: "firedrill-peers:7946" }
             - { name: FIREDRILL_SERVER__BIND_ADDR, value: "[::]:3000" }
+            - { name: FIREDRILL_SERVER__ALLOW_PLAIN_HTTP, value: "true" }
             - { name: FIREDRILL_SERVER__HOSTS, value: "firedrill,firedrill.$(NAMESPACE),firedrill.$(NAMESPACE).svc,firedrill.$(NAMESPACE).svc.cluster.local" }
             - { name: FIREDRILL_SERVER__READ_TOKENS_FILE, value: "/etc/firedrill/read.tokens" }
             - { name: FIREDRILL_SERVER__WRITE_TOKENS_FILE, value: "/etc/firedrill/write.tokens" }

@@ -68,15 +68,10 @@ pub trait Connection: Send + Sync + 'static {
 
     /// As [`LedgerBackend::store_report`].
     fn store_report(&self, _instance: Instance, _report: LossReport) -> Query<'_, ()> {
-        unreachable!("only a node with a state folder reports a loss")
+        unreachable!("a database that counts no transactions loses none")
     }
 
-    /// Whether the node has a state folder with a position.
-    fn refuses_losses(&self) -> bool {
-        false
-    }
-
-    /// Records the position in the node's state folder, if it has one.
+    /// Records the position in the node's state folder.
     fn save_position(&self, _position: &Position) {}
 
     /// Whether the node's state folder names another ledger.
@@ -174,10 +169,6 @@ impl<C: Connection> LedgerBackend for SimLedger<C> {
         })
     }
 
-    fn refuses_losses(&self) -> bool {
-        self.connection.refuses_losses()
-    }
-
     fn is_loss_accepted<'a>(&'a self, comparison: &'a Comparison) -> StoreFuture<'a, bool> {
         Box::pin(ready(comparison.is_excused))
     }
@@ -206,9 +197,8 @@ impl<C: Connection> LedgerBackend for SimLedger<C> {
         self.connection.store_report(instance, report)
     }
 
-    fn evidence_of_another(&self, _: bool, _: bool) -> StoreFuture<'_, Option<String>> {
-        let evidence = || "the state folder has the position of another ledger".to_owned();
-        Box::pin(ready(self.connection.remembers_another_ledger().then(evidence)))
+    fn remembers_another_ledger(&self) -> bool {
+        self.connection.remembers_another_ledger()
     }
 
     /// Every transaction has a new connection.

@@ -1,11 +1,13 @@
 //! Access control of the admin server: every request passes here before anything else looks at it.
 //!
 //! GET and HEAD need any token. Everything else needs a write token, unless it is among the `PAYMENT_ROUTES`. So a route
-//! that is added later is protected automatically.
+//! that is added later is protected automatically. A node without configured tokens listens only on loopback. There anyone may read
+//! and count, and all else needs the node's own token.
 //!
 //! Invariants: no answer and no log line contains a token; a node that was given tokens never serves without them,
 //! even if their files become empty or unreadable.
 
+mod own_token;
 mod tokens;
 
 use std::collections::BTreeSet;
@@ -21,15 +23,19 @@ use firedrill_runtime::NodeHandle;
 use serde::Serialize;
 use tokio::sync::watch;
 
+pub(crate) use self::own_token::OwnToken;
+#[doc(hidden)]
+pub use self::own_token::own_token;
 use self::tokens::Source;
 pub use self::tokens::Tokens;
 use crate::admin::Json;
 use crate::netting::BODY_HINT;
 use crate::routes::Open;
 
+const COUNTER_ROUTE: &str = "/counters/{name}";
 /// The routes to which a payment token may POST.
 pub(crate) const PAYMENT_ROUTES: [&str; 6] = [
-    "/counters/{name}",
+    COUNTER_ROUTE,
     "/netting/scopes/{scope}/session",
     "/netting/scopes/{scope}/movements",
     "/netting/scopes/{scope}/batch",
@@ -63,27 +69,54 @@ fn is_match(route: &str, path: &str) -> bool {
     route.split('/').all(fits) && segments.next().is_none()
 }
 
+/// Who has sent a request that may proceed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Caller {
+    /// It may use only the open paths.
+    Anonymous,
+    /// It may read everything.
+    Reader,
+}
+
+/// Where the tokens of a server come from.
+#[derive(Debug)]
+pub(crate) enum Credentials {
+    Configured(Tokens),
+    Own(Box<OwnToken>),
+}
+
 /// The rules of one server.
 #[derive(Debug)]
 pub(crate) struct Access {
     config: ServerConfig,
     /// Paths that can be read without a token.
     open: BTreeSet<&'static str>,
-    /// None on loopback, where no token is required.
-    tokens: Option<watch::Sender<Tokens>>,
+    tokens: watch::Sender<Tokens>,
+    /// None if tokens are configured.
+    own_token: Option<Box<OwnToken>>,
 }
 
 impl Access {
     /// The rules of a configuration, with the tokens loaded for it.
-    pub(crate) fn new(config: &ServerConfig, tokens: Option<Tokens>, open: &[(&'static str, Open)]) -> Self {
+    pub(crate) fn new(
+        config: &ServerConfig,
+        credentials: Credentials,
+        open: &[(&'static str, Open)],
+    ) -> Self {
         let is_open = |open: Open| match open {
             Open::Health => config.open_health,
             Open::Metrics => config.open_metrics,
         };
+        let (tokens, own_token) = match credentials {
+            Credentials::Configured(tokens) => (tokens, None),
+            Credentials::Own(own) => (own.tokens(), Some(own)),
+        };
+
         Self {
             config: config.clone(),
             open: open.iter().filter(|(_, open)| is_open(*open)).map(|(path, _)| *path).collect(),
-            tokens: tokens.map(watch::Sender::new),
+            tokens: watch::Sender::new(tokens),
+            own_token,
         }
     }
 
@@ -91,20 +124,27 @@ impl Access {
     ///
     /// # Errors
     /// [`Rejection`] says why not.
-    pub(crate) fn check(&self, request: &Parts) -> Result<(), Rejection> {
+    pub(crate) fn check(&self, request: &Parts) -> Result<Caller, Rejection> {
         self.check_host(request)?;
         let reads = matches!(request.method, Method::GET | Method::HEAD);
         if !reads && is_from_a_strange_page(&request.headers) {
             return Err(Rejection::Page);
         }
-        let Some(tokens) = &self.tokens else { return Ok(()) };
-        if reads && self.open.contains(request.uri.path()) {
-            return Ok(());
+
+        let path = request.uri.path();
+        if self.own_token.is_some() && (reads || is_match(COUNTER_ROUTE, path)) {
+            return Ok(Caller::Reader);
         }
-        let sent = bearer(&request.headers).ok_or(Rejection::NoToken)?;
-        let role = tokens.borrow().role_of(sent).ok_or(Rejection::UnknownToken)?;
-        if role >= Role::needed_for(&request.method, request.uri.path()) {
-            return Ok(());
+
+        let sent = bearer(&request.headers).ok_or(Rejection::NoToken);
+        let role = sent.and_then(|sent| self.tokens.borrow().role_of(sent).ok_or(Rejection::UnknownToken));
+        if role.is_err() && reads && self.open.contains(path) {
+            return Ok(Caller::Anonymous);
+        }
+
+        let role = role?;
+        if role >= Role::needed_for(&request.method, path) {
+            return Ok(Caller::Reader);
         }
         Err(if role == Role::Payment { Rejection::PaymentsOnly } else { Rejection::ReadOnly })
     }
@@ -129,7 +169,10 @@ impl Access {
 
     /// Reads the token files again and again, for ever. Each is read by itself, so that a bad one holds up no other.
     pub(crate) async fn follow_files(&self, node: &NodeHandle) {
-        let Some(tokens) = &self.tokens else { return std::future::pending().await };
+        let tokens = &self.tokens;
+        if let Some(own) = &self.own_token {
+            return own.follow(tokens).await;
+        }
 
         tokio::join!(
             Source::read(&self.config).follow(tokens, node),
@@ -190,7 +233,8 @@ impl Rejection {
             Self::NoToken | Self::UnknownToken => (
                 StatusCode::UNAUTHORIZED,
                 "TOKEN.NEEDED",
-                "send the header `Authorization: Bearer TOKEN`, with a token of [server] read_tokens, payment_tokens or write_tokens",
+                "send the header `Authorization: Bearer TOKEN`, with a token of [server] read_tokens, payment_tokens or write_tokens; \
+                 if none is configured, `firedrilld --print-token` shows the one to use",
             ),
             Self::ReadOnly => (
                 StatusCode::FORBIDDEN,

@@ -22,6 +22,7 @@ use firedrill_runtime::node::backend::{METRICS_CONTENT_TYPE, Member, Status};
 use firedrill_runtime::{CommandError, Counter, NodeHandle};
 use serde::{Deserialize, Serialize};
 
+use crate::access::Caller;
 #[expect(deprecated, reason = "its released path")]
 pub use crate::compat::Admin;
 use crate::routes::{Open, Routes};
@@ -166,8 +167,10 @@ async fn members(State(node): State<NodeHandle>) -> Json<Members> {
     Json(Members { node: node.node_id().clone(), members, dials: node.cluster().dials() })
 }
 
-async fn health(State(node): State<NodeHandle>) -> Json<Health> {
-    Json(node.health())
+async fn health(State(node): State<NodeHandle>, caller: Option<Extension<Caller>>) -> Json<Health> {
+    let is_reader = matches!(caller, Some(Extension(Caller::Reader)));
+    let health = node.health();
+    Json(if is_reader || node.http_policy().is_health_detailed { health } else { health.without_details() })
 }
 
 async fn ready(State(node): State<NodeHandle>) -> Response {

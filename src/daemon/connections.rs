@@ -198,9 +198,10 @@ impl Server {
             let _answering = place.answer()?;
             return Ok(proof);
         }
-        if let Err(rejection) = self.access.check(&head) {
-            return Ok(rejection.into_response());
-        }
+        let caller = match self.access.check(&head) {
+            Ok(caller) => caller,
+            Err(rejection) => return Ok(rejection.into_response()),
+        };
 
         let is_forwarded = head.headers.contains_key(RECIPIENT);
         let purpose = if is_forwarded { Purpose::ForwardedRequest } else { Purpose::Request };
@@ -221,6 +222,7 @@ impl Server {
 
         let is_read = head.method.is_safe();
         let mut request = Request::from_parts(head, Body::from(bytes));
+        request.extensions_mut().insert(caller);
         request.extensions_mut().insert(place.room.forwards);
         if let Some(tls) = &self.tls {
             request.extensions_mut().insert(Arc::clone(tls));

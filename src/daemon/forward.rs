@@ -70,7 +70,7 @@ pub enum Misrouted {
     Refuse,
     /// Sends it to the owner, and passes the answer on. Every node has to mount the router under the same path,
     /// accept the same credentials, and publish its address as the fact `http`. This uses real sockets, also in a turmoil test.
-    /// A mounted router forwards over plain HTTP, and never to a node with TLS.
+    /// A mounted router forwards over plain HTTP, never to a node with TLS, and beyond loopback only with `server.allow_plain_http`.
     Forward,
 }
 
@@ -276,6 +276,8 @@ enum NoPath {
     /// Whether it is this node that has TLS.
     TlsDiffers(bool),
     NoAddress,
+    /// The peer is on another machine, and tokens may not go there in clear text.
+    Unencrypted,
 }
 
 impl NoPath {
@@ -285,6 +287,9 @@ impl NoPath {
             Self::TlsDiffers(true) => "this node has TLS, and the owner does not: turn it on there",
             Self::TlsDiffers(false) => "the owner has TLS, and this node does not: turn it on here",
             Self::NoAddress => "it has no fact `http` with its IP address and port",
+            Self::Unencrypted => {
+                "the caller's token would reach it in clear text: turn TLS on, or set server.allow_plain_http on this node"
+            }
         }
     }
 }
@@ -299,8 +304,13 @@ fn path_to(node: &NodeHandle, peer: &Owner, tls: Option<&Tls>, plain: &Client) -
         return Err(NoPath::TlsDiffers(tls.is_some()));
     }
 
+    let address = address.ok_or(NoPath::NoAddress)?;
+    if !is_tls && !address.ip().to_canonical().is_loopback() && !node.http_policy().allows_plain_http {
+        return Err(NoPath::Unencrypted);
+    }
+
     let client = tls.map_or_else(|| plain.clone(), Tls::client);
-    Ok(PathToPeer { client, address: address.ok_or(NoPath::NoAddress)?, is_tls })
+    Ok(PathToPeer { client, address, is_tls })
 }
 
 /// Reads the whole answer, so that the caller never gets half of one with the status 200.

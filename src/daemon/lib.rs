@@ -54,7 +54,8 @@
 //! | `GET /openapi.json` | all of this, for programs |
 //!
 //! Invariants: a request served during shutdown still counts, because the node leaves only after the requests have
-//! drained; secret and tokens are never logged; beyond loopback, only health and metrics answer without a token.
+//! drained; secret and tokens are never logged; money moves only with a token; beyond loopback, only health and metrics
+//! answer without one.
 
 pub mod access;
 pub mod admin;
@@ -76,6 +77,7 @@ pub mod routers;
 mod routes;
 pub mod serve;
 pub mod settings;
+mod state_folder;
 pub mod store;
 #[doc(hidden)]
 pub mod tls;

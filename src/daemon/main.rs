@@ -9,8 +9,8 @@ use clap::Parser;
 use firedrill_core::config::{Problems, StoreUrl, StoreUrlError};
 use firedrill_daemon::args::{Args, DEFAULT_LOG, LogFormat};
 use firedrill_daemon::routers::Misrouted;
-use firedrill_daemon::settings::SettingsError;
-use firedrill_daemon::{archive, database_url, reset, serve, settings, store};
+use firedrill_daemon::settings::{Settings, SettingsError};
+use firedrill_daemon::{access, archive, database_url, reset, serve, settings, store};
 use tracing_subscriber::EnvFilter;
 
 /// Could not start, or stopped unexpectedly.
@@ -81,11 +81,14 @@ struct CommandLine {
     #[arg(conflicts_with_all = ["check", "seal", "remove_future_rows", "check_archive", "reset_rows", "restore_rows", "repair"])]
     move_from: Option<PathBuf>,
 
-    /// Let the nodes use a ledger that is a copy, or lacks transactions recorded in store.state_folder, and exit
+    /// Let the nodes use a ledger that is a copy, lacks transactions or replaces a lost one, and exit
     ///
     /// Run this once after a restore, or when nodes report loss_not_accepted or not_activated. Make sure first that no node uses
     /// another database. It prints the losses that it gives up, whose payments callers then have to repeat. With PostgreSQL, the
     /// nodes may be running, and one run covers all that refuse the ledger. If there is nothing to accept, it changes nothing.
+    ///
+    /// If the store has no ledger, or another one than this node has used, the command gives that whole ledger up. Check [store] url
+    /// first, and stop the node.
     #[arg(long)]
     #[arg(conflicts_with_all = ["check", "seal", "remove_future_rows", "check_archive", "reset_rows", "restore_rows", "repair", "move_from", "trust_unverified"])]
     accept_loss: bool,
@@ -105,6 +108,13 @@ struct CommandLine {
     #[arg(long, value_name = "BACKUP", conflicts_with_all = OTHER_COMMANDS)]
     verify: Option<Option<String>>,
 
+    /// Print the token of a cluster that has none configured, and exit
+    ///
+    /// Payments and the control of issuance need it as a bearer token. It follows from the cluster's secret, so it is valid on every
+    /// node, and changes with that secret. The node need not be running.
+    #[arg(long, conflicts_with_all = OTHER_COMMANDS, conflicts_with_all = ["backup", "verify"])]
+    print_token: bool,
+
     /// Forward requests for a scope to its owner, instead of answering 421
     ///
     /// For callers behind a load balancer. The caller's token is forwarded too, so all nodes need the same tokens.
@@ -123,6 +133,7 @@ fn main() -> ExitCode {
         accept_loss,
         backup,
         verify,
+        print_token,
         forward,
     } = CommandLine::parse();
     if args.keys {
@@ -149,6 +160,9 @@ fn main() -> ExitCode {
         }
         Err(error) => return refuse(&error),
     };
+    if print_token {
+        return print_own_token(&settings);
+    }
     // An empty RUST_LOG is treated as missing, and must not silence errors.
     let log = if args.log.trim().is_empty() { DEFAULT_LOG } else { &args.log };
     let filter = match EnvFilter::try_new(log) {
@@ -226,6 +240,14 @@ fn main() -> ExitCode {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => complain(&error, FAILED),
     }
+}
+
+fn print_own_token(settings: &Settings) -> ExitCode {
+    if settings.tokens.is_some() {
+        let why = "[server] has tokens, so the node has none of its own: use one of those";
+        return complain(&format_args!("{}: {why}", settings.source_name), USAGE);
+    }
+    answer(&(access::own_token(&settings.config.cluster.secret) + "\n"))
 }
 
 /// Reads the argument of `--verify`. Clap's own error would repeat it, with its password.

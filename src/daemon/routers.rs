@@ -26,12 +26,13 @@ use firedrill_core::config::ServerConfig;
 use firedrill_runtime::node::CallError;
 use firedrill_runtime::{LinesError, NodeHandle};
 
-use crate::access::{Access, Tokens};
+use crate::access::{Access, Credentials, Tokens};
 use crate::admin::{api_routes, health_routes, metrics_routes};
 pub use crate::forward::Misrouted;
 use crate::netting::Refusal;
 
-/// `/health`, `/health/ready`, `/health/commit` and `/health/netting`. They check no token, whatever `server.open_health` says.
+/// `/health`, `/health/ready`, `/health/commit` and `/health/netting`. They check no token, whatever `server.open_health` says, so
+/// `/health` has details only with `health.detailed`.
 pub fn health<S>(node: &NodeHandle) -> Router<S> {
     health_routes().into_router(node, Misrouted::Refuse)
 }
@@ -74,7 +75,7 @@ impl Authentication {
     /// [`AuthenticationError`] if there is no token, or a file of tokens cannot be used.
     pub fn tokens(server: &ServerConfig) -> Result<Self, AuthenticationError> {
         let tokens = Tokens::load(server)?.ok_or(AuthenticationError::NoTokens)?;
-        Ok(Self(Some(Access::new(server, Some(tokens), &[]))))
+        Ok(Self(Some(Access::new(server, Credentials::Configured(tokens), &[]))))
     }
 
     /// Checks nothing. The service has to put its own authentication in front of the router.
@@ -107,7 +108,7 @@ async fn check(State(access): State<Arc<Access>>, request: Request, next: Next) 
     let (head, body) = request.into_parts();
 
     match access.check(&head) {
-        Ok(()) => next.run(Request::from_parts(head, body)).await,
+        Ok(_) => next.run(Request::from_parts(head, body)).await,
         Err(rejection) => rejection.into_response(),
     }
 }

@@ -19,7 +19,7 @@ use firedrill_runtime::{Departure, StartError, TokioNet, refusal, resolve_advert
 use tokio::sync::watch;
 use tracing::{info, warn};
 
-use crate::access::{Access, Tokens};
+use crate::access::{Access, Credentials, OwnToken, Tokens};
 use crate::connections::{Server, listen};
 use crate::forward::Misrouted;
 use crate::tls::{Tls, TlsError};
@@ -68,6 +68,10 @@ pub async fn serve(config: &Config, tokens: Option<Tokens>, misrouted: Misrouted
     for note in tokens.iter().flat_map(Tokens::notes) {
         warn!("{note}");
     }
+    let credentials = match tokens {
+        Some(tokens) => Credentials::Configured(tokens),
+        None => Credentials::Own(Box::new(OwnToken::publish(config).map_err(StartError::Store)?)),
+    };
 
     let mut signals = Signals::install().map_err(ServeError::Signals)?;
     let addr = config.server.bind_addr;
@@ -91,7 +95,7 @@ pub async fn serve(config: &Config, tokens: Option<Tokens>, misrouted: Misrouted
     info!(node_id = %node.node_id(), %cluster_addr, %admin_addr, "listening");
 
     let routes = admin::routes();
-    let access = Access::new(&config.server, tokens, &routes.open);
+    let access = Access::new(&config.server, credentials, &routes.open);
     let router = admin::with_fallbacks(routes.into_router(&node, misrouted));
     let (stop, stopping) = watch::channel(false);
     let idle_timeout = Duration::from_millis(config.server.idle_timeout_ms);

@@ -6,7 +6,9 @@ use std::fmt::Write as _;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use firedrill_core::config::{Config, Differing, ENV_PREFIX, Problems, SECTIONS, Secret, StoreUrl, keys_of};
+use firedrill_core::config::{
+    Config, Differing, ENV_PREFIX, Problems, SECTIONS, Secret, StoreUrl, UrlSource, keys_of,
+};
 use firedrill_runtime::{load_secrets, refusal};
 
 use crate::access::Tokens;
@@ -96,7 +98,7 @@ impl SettingsError {
 pub struct Settings {
     /// Checked, and enabled.
     pub config: Config,
-    /// The tokens of the admin server, including those from files; none on an open loopback.
+    /// The tokens of the admin server, including those from files; none if the node uses its own token.
     pub tokens: Option<Tokens>,
     /// The file, or the environment.
     pub source_name: String,
@@ -155,10 +157,17 @@ pub fn load(
 ) -> Result<Settings, SettingsError> {
     let env = ours(env)?;
     let (source_name, text) = source(file)?;
-    match Config::parse(&text, &env) {
-        Ok(config) => complete(config, source_name),
-        Err(problems) => Err(SettingsError::Invalid { source_name, problems }),
-    }
+    let mut config = match Config::parse(&text, &env) {
+        Ok(config) => config,
+        Err(problems) => return Err(SettingsError::Invalid { source_name, problems }),
+    };
+
+    let is_in_environment = env.get("FIREDRILL_STORE__URL").is_some_and(|url| !url.is_empty());
+    config.store.url_source = match path_of(file) {
+        Some(path) if !is_in_environment => UrlSource::File(path.display().to_string()),
+        Some(_) | None => UrlSource::Environment,
+    };
+    complete(config, source_name)
 }
 
 /// Checks that a complete node can run with a configuration, and reads its secrets and tokens.
@@ -205,11 +214,16 @@ pub fn store_secret(
 
 /// The name and the text of the configuration file.
 fn source(file: Option<&Path>) -> Result<(String, String), SettingsError> {
-    Ok(match file {
+    Ok(match path_of(file) {
         Some(path) => (path.display().to_string(), read(path)?),
-        None if Path::new(DEFAULT_FILE).exists() => (DEFAULT_FILE.to_owned(), read(Path::new(DEFAULT_FILE))?),
         None => (format!("environment (there is no {DEFAULT_FILE} here)"), String::new()),
     })
+}
+
+/// The file that was named, or else the default one if it exists.
+fn path_of(file: Option<&Path>) -> Option<&Path> {
+    let default = Path::new(DEFAULT_FILE);
+    file.or_else(|| default.exists().then_some(default))
 }
 
 fn read(path: &Path) -> Result<String, SettingsError> {

@@ -23,7 +23,7 @@ const NOT_ENABLED: &str = "the section does not set `enabled`, so it is off";
 
 /// The keys that differ from their defaults and have no effect. A node logs a warning for each when it starts.
 pub fn unused_keys(config: &Config) -> Vec<UnusedKey> {
-    let Config { cluster, server, issuance, netting, idle, store, .. } = config;
+    let Config { cluster, server, health, issuance, netting, idle, store, .. } = config;
     let default = Config::default();
     let has_file = cluster.secrets_file.is_some();
     let archive = netting.as_ref().and_then(|netting| netting.archive.as_ref());
@@ -52,6 +52,8 @@ pub fn unused_keys(config: &Config) -> Vec<UnusedKey> {
         ("server.tls_key_file", tls.is_some(), NO_SERVER),
         ("server.tls_ca_file", tls.is_some_and(|tls| tls.ca_file.is_some()), NO_SERVER),
         ("server.tls_peer_name", tls.is_some_and(|tls| tls.peer_name.is_some()), NO_SERVER),
+        ("server.allow_plain_http", server.allow_plain_http, NO_SERVER),
+        ("health.detailed", health.detailed, NO_SERVER),
         ("netting.takeover_after_ms", has_takeover, NO_NODE),
         ("netting.shutdown_settle_max_ms", has_settle_max, NO_NODE),
         ("netting.credit", has_credit && issuance.is_none(), NO_ISSUANCE),

@@ -64,7 +64,7 @@ reason, as in `oracles.off = { views_agree = \"the secrets differ\" }`.
 ";
 
 const CONFIG: &str = "\
-This table takes [the settings of a node](../cluster/configuration.md), with the same checks, but without `[server]` and `[store]`. Write
+This table takes [the settings of a node](../cluster/configuration.md), with the same checks, but without `[server]`, `[health]` and `[store]`. Write
 `[config.cluster]` for every node, and `[config_for.b.cluster]` for b only. The drill supplies `enabled`, `secret`, addresses
 and seeds, and a node's id is its host's name. Use the verb `takeover` instead of `takeover_after_ms`.
 ";

@@ -81,7 +81,7 @@ impl Log {
             ExtraFault::Balance { account, .. } => format!("restore the balance of {account}"),
             ExtraFault::ForeignFrames(host) => format!("rewrite the frames to {}", name(host)),
             ExtraFault::StateFolder { host, accepts_losses: false } => {
-                format!("give {} a state folder", name(host))
+                format!("accept no loss on {}", name(host))
             }
             ExtraFault::StateFolder { host, .. } => format!("accept the ledger's losses on {}", name(host)),
             ExtraFault::Redirect(host, Database::Copy) => format!("point {} at a current copy", name(host)),

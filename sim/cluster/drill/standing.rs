@@ -25,7 +25,7 @@ pub(super) enum Effect {
     Move,
     /// The balance of this account has a wrong checksum.
     Altered(Account),
-    /// These hosts have a state folder, and no operator accepts a loss.
+    /// No operator accepts a loss for these hosts.
     StateFolder(Vec<HostIx>),
     /// An operator keeps these nodes off the list of take-over.
     Eviction(Vec<NodeId>),

@@ -271,7 +271,7 @@ pub enum ExtraFault {
     Redirect(HostIx, Database),
     /// The running process of this host receives frames as another implementation might write them.
     ForeignFrames(HostIx),
-    /// This host has a state folder from now on. Its operator may accept whatever the cluster's ledger has lost.
+    /// Whether the operator of this host accepts whatever the cluster's ledger has lost, from now on.
     StateFolder { host: HostIx, accepts_losses: bool },
     /// Nodes that start from now on have take-over enabled. At time 0, that includes the first boots.
     Takeover,

@@ -365,10 +365,12 @@ pub(super) const STATE_FOLDER: Key = Key {
     kind: Kind::FilePath,
     default: None,
     rule: "an existing folder that this node can write to",
-    doc: "Where the node records the position of its ledger. It then refuses a ledger that lacks committed transactions, \
-          as after a restore or a failover to an asynchronous standby, until you run `firedrilld --accept-loss`. Use a \
-          local disk, and never restore this folder from a backup.",
-    differing: Differing::Free("Each node has its own. A node without one can serve an outdated copy."),
+    doc: "Where the node records the position of its ledger, and writes its token. It refuses a ledger that lacks \
+          committed transactions, as after a restore or a failover to an asynchronous standby, until you run \
+          `firedrilld --accept-loss`. By default, the node creates a folder in $STATE_DIRECTORY, or else in \
+          $XDG_STATE_HOME/firedrill or ~/.local/state/firedrill. A folder that you name is never created. In a \
+          container, name one on a volume. Use a local disk, and never restore this folder from a backup.",
+    differing: Differing::Own,
 };
 
 pub(super) const MAX_CONNECTIONS: Key = Key {
@@ -411,6 +413,8 @@ pub const KEYS: &[Key] = &[
     tls::KEY_FILE,
     tls::CA_FILE,
     tls::PEER_NAME,
+    server::ALLOW_PLAIN_HTTP,
+    server::DETAILED,
     issuance::ENABLED,
     issuance::ISSUER,
     issuance::WIDTH,
@@ -451,9 +455,10 @@ pub const KEYS: &[Key] = &[
 ];
 
 /// Every section: its name and what it is for.
-pub const SECTIONS: [(&str, &str); 8] = [
+pub const SECTIONS: [(&str, &str); 9] = [
     ("cluster", "Membership, counters and communication between nodes."),
     ("server", "The admin server of the production node."),
+    ("health", "What `/health` shows to callers without a token."),
     (
         "issuance",
         "Minting currency. One node, the issuer, seals (durably writes) a row for each time window, and \
@@ -497,6 +502,7 @@ impl Default for Config {
                 suspicion_timeout_ms: 2500,
             },
             server: ServerConfig::at(LOOPBACK_ANY_PORT),
+            health: server::HealthConfig::default(),
             issuance: None,
             netting: None,
             idle: alloc::vec::Vec::new(),

@@ -33,7 +33,7 @@ pub use nearest::nearest;
 pub use netting::{ArchiveConfig, BATCH_MAX_MAX, CreditConfig, NettingConfig, SweepConfig};
 pub use problem::{Place, Problem, Problems};
 pub use read::{Layer, Origin};
-pub use server::{ServerConfig, Token, TokenError};
+pub use server::{HealthConfig, ServerConfig, Token, TokenError};
 pub use store::{StoreUrl, StoreUrlError};
 pub use tls::TlsConfig;
 pub use value::secret_problem;
@@ -82,6 +82,8 @@ pub struct Config {
     pub cluster: ClusterConfig,
     /// `[server]`: the admin server of the production node.
     pub server: ServerConfig,
+    /// `[health]`: what the probes show.
+    pub health: HealthConfig,
     /// `[issuance]`, when it is enabled.
     pub issuance: Option<IssuanceConfig>,
     /// `[netting]`, when it is enabled.
@@ -175,10 +177,26 @@ pub struct StoreConfig {
     pub secret: Option<Secret>,
     /// The only ledger that the node may use.
     pub ledger_id: Option<LedgerId>,
-    /// Where the node records the position of the ledger, in order to refuse an older one.
+    /// Where the node records the position of the ledger, in order to refuse an older one. None stands for the platform's usual place.
     pub state_folder: Option<String>,
     /// The most connections to PostgreSQL. Values below 3 count as 3.
     pub max_connections: u16,
+    /// Who chose `url`. This serves `firedrill-daemon`, and may change.
+    #[doc(hidden)]
+    pub url_source: UrlSource,
+}
+
+/// Who chose `store.url`. A default state folder follows a node to another URL only if that is likely to be the same deployment.
+#[doc(hidden)]
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub enum UrlSource {
+    /// The program, which may be a test with a new database for each case.
+    #[default]
+    Program,
+    /// The process's environment.
+    Environment,
+    /// The configuration file at this path, also by leaving the default.
+    File(String),
 }
 
 impl Default for StoreConfig {
@@ -189,6 +207,7 @@ impl Default for StoreConfig {
             ledger_id: None,
             state_folder: None,
             max_connections: 9,
+            url_source: UrlSource::Program,
         }
     }
 }

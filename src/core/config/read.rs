@@ -20,7 +20,7 @@ use super::issuance::IssuanceDraft;
 use super::keys::{self, ENV_PREFIX, ENV_SEPARATOR, KEYS, Key, Kind, SECTIONS, env_of_section};
 use super::netting::NettingDraft;
 use super::problem::{Place, Problem, Problems};
-use super::server::ServerDraft;
+use super::server::{self, HealthConfig, ServerDraft};
 use super::value::{self, Dialled, Given, Parsed, Seeds, Why, quoted};
 use super::{ADVERTISE, Config, LedgerId, Secret, StoreConfig, StoreUrl, nearest};
 use crate::facts::Facts;
@@ -63,7 +63,7 @@ impl Config {
     /// Reads one file.
     ///
     /// `env` holds environment variables by name; those that do not concern the configuration are ignored, as
-    /// are empty ones. They override the file.
+    /// are empty ones, except for those of `node_id` and `cluster_name`. They override the file.
     ///
     /// # Errors
     /// Only the first syntax error, or else everything that is wrong.
@@ -186,7 +186,9 @@ impl<'a> Reader<'a> {
         }
 
         let variable = key.env();
-        if let Some(text) = self.env.get(&variable).filter(|text| !text.is_empty()) {
+        // An empty name is a template that was not filled in. Without it, the node would take a random id, or join the default cluster.
+        let may_be_empty = ![keys::NODE_ID, keys::CLUSTER_NAME].contains(key);
+        if let Some(text) = self.env.get(&variable).filter(|text| !(may_be_empty && text.is_empty())) {
             given.push((Given::Env(text), Place::Env { variable }));
         }
         given
@@ -363,6 +365,7 @@ struct Draft {
     push_interval_ms: Slot<u64>,
     suspicion_timeout_ms: Slot<u64>,
     server: ServerDraft,
+    detailed_health: Slot<bool>,
     issuance: IssuanceDraft,
     netting: NettingDraft,
     store_url: Slot<StoreUrl>,
@@ -393,6 +396,7 @@ impl Draft {
             push_interval_ms: reader.number(&keys::PUSH_INTERVAL_MS, PUSH),
             suspicion_timeout_ms: reader.number(&keys::SUSPICION_TIMEOUT_MS, Why { least: "", most: "" }),
             server: ServerDraft::read(reader),
+            detailed_health: reader.slot(&server::DETAILED, value::boolean),
             issuance: IssuanceDraft::read(reader),
             netting: NettingDraft::read(reader),
             store_url: reader.slot(&keys::STORE_URL, value::store_url),
@@ -529,10 +533,12 @@ impl Draft {
             ledger_id: self.ledger_id.some(),
             state_folder: self.state_folder.some(),
             max_connections: u16::try_from(max_connections).expect("the key's bound fits"),
+            url_source: store.url_source,
         };
         Config {
             cluster,
             server: self.server.finish(server),
+            health: HealthConfig { detailed: self.detailed_health.or(false) },
             issuance: self.issuance.finish(),
             netting: self.netting.finish(),
             idle: Vec::new(),

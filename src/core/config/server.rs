@@ -1,6 +1,6 @@
 //! `[server]`: the admin server of the production node, and who may use it.
 //!
-//! Invariant: a server that other machines can reach has tokens, or a file with them. No token is ever printed.
+//! Invariant: a server that other machines can reach has tokens, or a file with them, and TLS unless the operator allows plain HTTP. No token is ever printed.
 //!
 //! Absent: reading those files. The caller does that, and creates a [`Token`] from each line.
 
@@ -35,10 +35,10 @@ pub(super) const BIND_ADDR: Key = key(
     "bind_addr",
     Kind::ListenAddr,
     Some("\"127.0.0.1:0\""),
-    "IP literal and port; port 0 takes any free port; beyond loopback it needs tokens",
-    "Where the admin server (counters, members, health, metrics, issuance, netting) listens. On loopback it works \
-     without tokens. Anywhere else the node starts only with tokens, because anyone who reaches the port could move \
-     money. Where others can eavesdrop, turn TLS on with `tls_cert_file`.",
+    "IP literal and port; port 0 takes any free port; beyond loopback it needs tokens, and TLS or allow_plain_http",
+    "Where the admin server (counters, members, health, metrics, issuance, netting) listens. On loopback without \
+     configured tokens, anyone may read and count, and all else needs the token that the node writes into its state \
+     folder. Anywhere else the node starts only with configured tokens.",
 );
 
 pub(super) const HOSTS: Key = key(
@@ -68,7 +68,7 @@ pub(super) const WRITE_TOKENS: Key = key(
     "at least 16 characters each; letters, digits and -._~+/=",
     "Bearer tokens that may do everything: increment counters, pause issuance, move money. Set them in the \
      environment or in `write_tokens_file` rather than in the configuration file. Once any token is set, \
-     loopback needs one too.",
+     reads over loopback need one too, and the node has no token of its own.",
 );
 
 pub(super) const READ_TOKENS_FILE: Key = key(
@@ -94,8 +94,8 @@ pub(super) const OPEN_HEALTH: Key = key(
     Kind::Bool,
     Some("true"),
     "true or false",
-    "Whether `/health` and the probes below it answer without a token. They name the members and their \
-     addresses. Set it to false if untrusted clients can reach the port, and give your probes a read token.",
+    "Whether `/health` and the probes below it answer without a token. They then give only \
+     a status, unless `health.detailed` is set. If you set it to false, give your probes a read token.",
 );
 
 pub(super) const OPEN_METRICS: Key = key(
@@ -137,6 +137,35 @@ pub(super) const PAYMENT_TOKENS_FILE: Key = Key {
     doc: "More payment tokens, from a file; it is read again like `read_tokens_file`.",
     differing: Differing::Own,
 };
+
+pub(super) const ALLOW_PLAIN_HTTP: Key = key(
+    "allow_plain_http",
+    Kind::Bool,
+    Some("false"),
+    "true or false",
+    "Lets tokens and payments leave this machine unencrypted: the server may listen beyond loopback without TLS, and \
+     the node may forward requests to other machines without it. Set it only if the network is trusted, or is \
+     encrypted by other means, such as a service mesh.",
+);
+
+pub(super) const DETAILED: Key = Key {
+    section: "health",
+    name: "detailed",
+    kind: Kind::Bool,
+    default: Some("false"),
+    rule: "true or false",
+    doc: "Whether `/health` shows its details to callers who may not read the rest of the API. They include the members, \
+          with their addresses and facts.",
+    differing: Differing::Own,
+};
+
+/// `[health]`, checked.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct HealthConfig {
+    /// Whether callers without a token get the details of each component.
+    pub detailed: bool,
+}
 
 /// A bearer token. Never printed, not even by `Debug`.
 #[derive(Clone, PartialEq, Eq)]
@@ -210,6 +239,8 @@ pub struct ServerConfig {
     pub tls: Option<TlsConfig>,
     /// How long a connection may be idle between two requests.
     pub idle_timeout_ms: u64,
+    /// Whether tokens may leave this machine without TLS.
+    pub allow_plain_http: bool,
 }
 
 impl ServerConfig {
@@ -228,6 +259,7 @@ impl ServerConfig {
             payment_tokens_file: None,
             tls: None,
             idle_timeout_ms: 75_000,
+            allow_plain_http: false,
         }
     }
 }
@@ -244,8 +276,9 @@ pub(super) struct ServerDraft {
     open_metrics: Slot<bool>,
     payment_tokens: Slot<Vec<Token>>,
     payment_tokens_file: Slot<String>,
-    tls: Option<TlsConfig>,
+    tls: Slot<TlsConfig>,
     idle_timeout_ms: Slot<u64>,
+    allow_plain_http: Slot<bool>,
 }
 
 impl ServerDraft {
@@ -268,12 +301,17 @@ impl ServerDraft {
             payment_tokens_file: reader.slot(&PAYMENT_TOKENS_FILE, value::file_path),
             tls: TlsConfig::read(reader),
             idle_timeout_ms: reader.number(&IDLE_TIMEOUT_MS, IDLE),
+            allow_plain_http: reader.slot(&ALLOW_PLAIN_HTTP, value::boolean),
         }
     }
 
-    /// Clients from other machines have to present a token.
+    /// Clients from other machines have to present a token, which nobody on the way may read.
     pub(super) fn check_relations(&self, problems: &mut Vec<Problem>) {
         let Slot::Set(bound, place) = &self.bind_addr else { return };
+        if bound.ip().to_canonical().is_loopback() {
+            return;
+        }
+
         let no_tokens = |tokens: &Slot<Vec<Token>>| match tokens {
             Slot::Unset => true,
             Slot::Set(tokens, _) => tokens.is_empty(),
@@ -284,7 +322,7 @@ impl ServerDraft {
             && no_tokens(&self.write_tokens)
             && no_file(&self.read_tokens_file)
             && no_file(&self.write_tokens_file);
-        if has_none && !bound.ip().to_canonical().is_loopback() {
+        if has_none {
             problems.push(Problem {
                 key: BIND_ADDR.path(),
                 place: place.clone(),
@@ -295,6 +333,22 @@ impl ServerDraft {
                 help: Some(format!(
                     "set {} to a random token (openssl rand -hex 32), or listen on 127.0.0.1",
                     WRITE_TOKENS.env()
+                )),
+            });
+        }
+
+        if matches!(self.tls, Slot::Unset)
+            && matches!(self.allow_plain_http, Slot::Unset | Slot::Set(false, _))
+        {
+            problems.push(Problem {
+                key: ALLOW_PLAIN_HTTP.path(),
+                place: place.clone(),
+                message: format!(
+                    "server.bind_addr is \"{bound}\", which other machines can reach, and the server has no TLS: tokens and \
+                     payments would cross the network in clear text"
+                ),
+                help: Some(String::from(
+                    "set tls_cert_file and tls_key_file, or listen on 127.0.0.1; if the network is trusted, set allow_plain_http = true",
                 )),
             });
         }
@@ -312,8 +366,9 @@ impl ServerDraft {
             open_metrics: self.open_metrics.or(defaults.open_metrics),
             payment_tokens: self.payment_tokens.or(defaults.payment_tokens),
             payment_tokens_file: self.payment_tokens_file.some(),
-            tls: self.tls,
+            tls: self.tls.some(),
             idle_timeout_ms: self.idle_timeout_ms.or(defaults.idle_timeout_ms),
+            allow_plain_http: self.allow_plain_http.or(defaults.allow_plain_http),
         }
     }
 }

@@ -69,7 +69,7 @@ pub struct TlsConfig {
 }
 
 impl TlsConfig {
-    pub(super) fn read(reader: &mut Reader<'_>) -> Option<Self> {
+    pub(super) fn read(reader: &mut Reader<'_>) -> Slot<Self> {
         let cert_file = reader.slot(&CERT_FILE, value::file_path);
         let key_file = reader.slot(&KEY_FILE, value::file_path);
         let ca_file = reader.slot(&CA_FILE, value::file_path);
@@ -90,11 +90,13 @@ impl TlsConfig {
             });
         }
 
-        Some(Self {
-            cert_file: cert_file.some()?,
-            key_file: key_file.some()?,
-            ca_file: ca_file.some(),
-            peer_name: peer_name.some(),
-        })
+        match (cert_file, key_file) {
+            (Slot::Set(cert_file, place), Slot::Set(key_file, _)) => Slot::Set(
+                Self { cert_file, key_file, ca_file: ca_file.some(), peer_name: peer_name.some() },
+                place,
+            ),
+            (Slot::Unset, Slot::Unset) => Slot::Unset,
+            _ => Slot::Broken,
+        }
     }
 }

@@ -30,6 +30,11 @@ impl Tokens {
         Source::write(config).add_to(tokens)
     }
 
+    /// Tokens that may do everything.
+    pub(super) fn for_writing(tokens: impl Iterator<Item = Token>) -> Self {
+        Self([(Role::Write, tokens.collect())].into())
+    }
+
     /// A note for each role whose file is empty, and that has no other token.
     pub(crate) fn notes(&self) -> impl Iterator<Item = String> {
         let empty = self.0.iter().filter(|(_, tokens)| tokens.is_empty());

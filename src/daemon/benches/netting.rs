@@ -231,8 +231,13 @@ async fn committers(kind: Kind, writers: u64) -> Option<Vec<Arc<Mutex<Committer>
 fn config(url: &str) -> Config {
     let text = "[cluster]\nenabled = true\nsecret = 'a secret of the benches'\nnode_id = 'a'\nbind_addr = '127.0.0.1:0'\n\
                 [netting]\nenabled = true\nnodes = ['a=127.0.0.1:1']\nepoch_max_age_ms = 1000";
-    Config::parse(text, &BTreeMap::from([("FIREDRILL_STORE__URL".to_owned(), url.to_owned())]))
-        .unwrap_or_else(|why| panic!("{why}"))
+    let mut env = BTreeMap::from([("FIREDRILL_STORE__URL".to_owned(), url.to_owned())]);
+
+    // Each run creates its ledger anew, and must not remember the last one.
+    if url != "sqlite::memory:" {
+        env.insert("FIREDRILL_STORE__STATE_FOLDER".to_owned(), scratch("bench-state").display().to_string());
+    }
+    Config::parse(text, &env).unwrap_or_else(|why| panic!("{why}"))
 }
 
 /// Measures one row of the table; gives back the best rate.
@@ -426,8 +431,11 @@ impl Client {
 
     /// Returns the body of the answer, which is a success.
     async fn post(&mut self, path: &str, body: &str) -> String {
-        let head =
-            format!("POST {path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {}\r\n\r\n", body.len());
+        let head = format!(
+            "POST {path} HTTP/1.1\r\nHost: localhost\r\n{}Content-Length: {}\r\n\r\n",
+            support::own_authorization("POST"),
+            body.len()
+        );
         self.stream.get_mut().write_all((head + body).as_bytes()).await.unwrap();
         let (mut line, mut length) = (String::new(), 0);
         while line != "\r\n" {

@@ -1,10 +1,10 @@
-//! A [`Ledger`] as a node uses it: with its witness, its position file, its inspection and its retention.
+//! A [`Ledger`] as a node uses it: with its position files, its inspection and its retention.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
 use std::sync::Arc;
 
-use firedrill_core::config::{Config, CreditConfig, LedgerId, StoreUrl};
+use firedrill_core::config::{Config, CreditConfig, StoreUrl};
 use firedrill_core::id::NodeId;
 use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::netting::names::{Account, Currency, Key};
@@ -16,45 +16,36 @@ use firedrill_runtime::node::backend::{
     Query, RequestFailure, StoreState,
 };
 use firedrill_runtime::{Clock as _, StoreError, StoreFuture, SystemClock};
-use tokio::sync::{Mutex, OnceCell};
 
 use super::identity::Expected;
 use super::inspection::inspect;
-use super::ledger::{Ledger, LedgerError};
+use super::ledger::{Address, Ledger, LedgerError};
 use super::recorder::Recorder;
 use super::retention::retain;
-use super::witness::Witness;
 
 pub(super) struct Backend {
     config: Config,
     ledger: Ledger,
-    witness: Arc<Mutex<Witness>>,
-    /// Set once the witness knows of a posting by this process.
-    money_noted: OnceCell<()>,
+    /// None for a ledger in memory.
     recorder: Option<Recorder>,
+    address: Address,
 }
 
 impl Backend {
-    pub(super) fn of(config: &Config, expected: Expected<'_>, ledger: Ledger) -> Arc<dyn LedgerBackend> {
-        let witness = Arc::new(Mutex::new(Witness::of(config, ledger.id())));
-        let recorder = ledger.id().zip(expected.file).map(|(id, file)| {
-            Recorder::resume(LedgerId::from_stored(id), file, expected.recorded, &ledger.position)
-        });
-        Arc::new(Self { config: config.clone(), ledger, witness, money_noted: OnceCell::new(), recorder })
+    pub(super) fn of(
+        config: &Config,
+        expected: Expected<'_>,
+        ledger: Ledger,
+    ) -> Result<Arc<dyn LedgerBackend>, StoreError> {
+        let recorder = expected.into_recorder(&ledger)?;
+        Ok(Arc::new(Self { config: config.clone(), ledger, recorder, address: Address::of(config) }))
     }
 
     /// Leaves evidence of a commit outside the database before its caller is answered, since the process may be killed right after.
     async fn note_commit(&self, answer: &Answer) {
-        let is_posted = *answer == Answer::Post(Post::Posted);
-        if is_posted && !self.is_shared() {
-            let note = async || {
-                let mut witness = Arc::clone(&self.witness).lock_owned().await;
-                let _logged = tokio::task::spawn_blocking(move || witness.note_money()).await;
-            };
-            self.money_noted.get_or_init(note).await;
-        }
-
         let Some(recorder) = &self.recorder else { return };
+
+        let is_posted = *answer == Answer::Post(Post::Posted);
         let is_accepted = |verdict: &Verdict| matches!(verdict, Verdict::Accepted { .. });
         if is_posted || matches!(answer, Answer::Verdicts(verdicts) if verdicts.iter().any(is_accepted)) {
             recorder.mark_used();
@@ -130,10 +121,6 @@ impl LedgerBackend for Backend {
         })
     }
 
-    fn refuses_losses(&self) -> bool {
-        self.recorder.as_ref().is_some_and(Recorder::refuses_losses)
-    }
-
     fn is_loss_accepted<'a>(&'a self, comparison: &'a Comparison) -> StoreFuture<'a, bool> {
         Box::pin(async {
             let Some(recorder) = &self.recorder else { return false };
@@ -150,7 +137,7 @@ impl LedgerBackend for Backend {
 
     fn examine(&self) -> Query<'_, Option<StoreState>> {
         query(async {
-            let found = self.ledger.examine().await?;
+            let found = self.ledger.examine(&self.address).await?;
             if let Some((recorder, found)) = self.recorder.as_ref().zip(found.as_ref())
                 && found.has_money
             {
@@ -165,25 +152,11 @@ impl LedgerBackend for Backend {
     }
 
     fn enrol<'a>(&'a self, nodes: &'a BTreeSet<NodeId>) -> Query<'a, ()> {
-        query(self.ledger.enrol(nodes))
+        query(self.ledger.enrol(nodes, &self.address))
     }
 
     fn store_report(&self, instance: Instance, report: LossReport) -> Query<'_, ()> {
         query(self.ledger.store_report(instance, report))
-    }
-
-    fn evidence_of_another(&self, has_money: bool, has_failed_over: bool) -> StoreFuture<'_, Option<String>> {
-        Box::pin(async move {
-            let mut witness = Arc::clone(&self.witness).lock_owned().await;
-            if has_failed_over {
-                // A standby that never got the first deposit is still this ledger. That loss is reported like any other.
-                witness.forget_money();
-            }
-
-            // The witness reads files, and a disk that hangs must not hold up other tasks.
-            let judged = tokio::task::spawn_blocking(move || witness.judge(!has_money)).await;
-            judged.unwrap_or_else(|why| Some(format!("the files beside the ledger were not read: {why}")))
-        })
     }
 
     fn reconnect(&self) {

@@ -19,8 +19,8 @@ use super::verify::{Verifier, with_progress};
 /// SQLite applies or deletes files with these suffixes when it opens a database.
 const SQLITE_SUFFIXES: [&str; 3] = ["-wal", "-shm", "-journal"];
 /// A node overwrites these files beside its store.
-const NODE_SUFFIXES: [&str; 6] =
-    [".lock", ".had-money", ".position", ".position.new", ".settled", ".settled-new"];
+const NODE_SUFFIXES: [&str; 7] =
+    [".lock", ".had-money", ".position", ".position.new", ".settled", ".settled-new", ".state"];
 
 /// Writes a backup to a new file, or into an existing folder, and returns the report of its verification.
 pub async fn backup(config: &Config, target: &Path) -> Result<String, StoreError> {

@@ -11,6 +11,7 @@ mod adopt;
 mod backend;
 mod backup;
 mod columns;
+mod evidence;
 mod identity;
 mod inspection;
 mod instance;
@@ -19,6 +20,7 @@ mod moving;
 mod offline;
 mod position_file;
 mod postgres;
+mod recipient;
 mod recorder;
 mod retention;
 mod rows;
@@ -27,7 +29,6 @@ mod sql;
 mod sqlite;
 mod table;
 mod verify;
-mod witness;
 
 use std::borrow::Cow;
 use std::path::Path;
@@ -36,7 +37,7 @@ use std::time::Duration;
 
 use firedrill_core::config::{Config, StoreUrl};
 use firedrill_core::id::NodeId;
-use firedrill_runtime::node::backend::{RowsBackend, Stores, takeover_timeout};
+use firedrill_runtime::node::backend::{RecipientRecord, RowsBackend, Stores, takeover_timeout};
 use firedrill_runtime::{Clock as _, MemoryStore, Store, StoreError, SystemClock};
 use sqlx::SqlSafeStr as _;
 use sqlx::migrate::{MigrateError, Migration, MigrationType, Migrator};
@@ -49,6 +50,7 @@ pub use ledger::{Inspector, Ledger, LedgerError, Record};
 pub use moving::move_from;
 pub use offline::{repair, repair_trusting_unverified, seal};
 pub use postgres::Postgres;
+use recipient::RecipientFile;
 pub use rows::Rows;
 use rows::SharedRows;
 pub(crate) use seals::Seals;
@@ -60,6 +62,8 @@ pub use {
     verify::{verify, verify_alone},
 };
 
+use crate::state_folder::StateFolder;
+
 /// Opens what `[store] url` names, for issuance and netting as far as they are on. They share a file.
 pub(crate) async fn open(config: &Config) -> Result<Stores, StoreError> {
     let seals = Seals::of(config.store.secret.as_ref());
@@ -68,26 +72,30 @@ pub(crate) async fn open(config: &Config) -> Result<Stores, StoreError> {
         return Ok(Stores::default());
     }
 
-    let expected = Expected::of(config)?;
+    let mut expected = Expected::of(config)?;
+    let recipient = recipient_record(config)?;
     let takeover_timeout = checked_takeover_timeout(config)?;
     match &store.url {
         StoreUrl::Memory => Ok(Stores {
             rows: issuance.as_ref().map(|_| Box::new(MemoryStore::default()) as Box<dyn Store>),
-            ledger: netting.as_ref().map(|_| Backend::of(config, expected, Ledger::in_memory())),
+            ledger: netting
+                .as_ref()
+                .map(|_| Backend::of(config, expected, Ledger::in_memory()))
+                .transpose()?,
             ..Stores::default()
         }),
         StoreUrl::Sqlite(file) => {
             let mut file = expected.open_file(Path::new(file), seals).await?;
             moving::record_owner(&mut file, config.cluster.node_id.as_ref()).await;
             let ledger = match netting {
-                Some(_) => Some(Backend::of(config, expected, Ledger::on(file.again()).await?)),
+                Some(_) => Some(Backend::of(config, expected, Ledger::on(file.again()).await?)?),
                 None => None,
             };
             let rows: Option<Box<dyn Store>> = match issuance {
                 Some(issuance) => Some(Box::new(Sqlite::on(file, issuance.calendar()).await?)),
                 None => None,
             };
-            Ok(Stores { rows, ledger, ..Stores::default() })
+            Ok(Stores { rows, ledger, recipient, ..Stores::default() })
         }
         StoreUrl::Postgres(url) => {
             expected.check_store().await?;
@@ -104,7 +112,6 @@ pub(crate) async fn open(config: &Config) -> Result<Stores, StoreError> {
                 Some(_) => {
                     let mut ledger =
                         Ledger::pooled_in_postgres(url, seals, config.store.max_connections).await?;
-                    // These are new connections, and a name or a proxy may lead elsewhere by now.
                     expected.check_opened(&ledger)?;
                     ledger.check_names(config)?;
 
@@ -112,15 +119,26 @@ pub(crate) async fn open(config: &Config) -> Result<Stores, StoreError> {
                         let setup = ledger.set_up_takeover(node, takeover_timeout).await;
                         takeover = setup.map_err(|why| StoreError(format!("{}: {why}", store.url)))?;
                     }
-                    Some(Backend::of(config, expected, ledger))
+                    Some(Backend::of(config, expected, ledger)?)
                 }
                 None => None,
             };
             let rows = shared_rows.clone().map(|rows| Box::new(rows) as Box<dyn Store>);
             let rows_backend = shared_rows.map(|rows| Arc::new(rows) as Arc<dyn RowsBackend>);
-            Ok(Stores { rows, rows_backend, ledger, takeover, ..Stores::default() })
+            Ok(Stores { rows, rows_backend, ledger, takeover, recipient })
         }
     }
+}
+
+/// Where a node with durable issuance rows remembers which ledger they are credited to.
+fn recipient_record(config: &Config) -> Result<Option<Arc<dyn RecipientRecord>>, StoreError> {
+    if config.issuance.is_none() || config.store.url == StoreUrl::Memory {
+        return Ok(None);
+    }
+
+    // A node with a ledger has not come this far without a state folder, and any other can do without.
+    let Ok(folder) = StateFolder::open(config) else { return Ok(None) };
+    Ok(Some(Arc::new(RecipientFile::read(&folder)?)))
 }
 
 /// `netting.takeover_after_ms`, checked against the other settings and the kind of store.
@@ -160,7 +178,7 @@ pub async fn remove_future_rows(config: &Config) -> Result<String, StoreError> {
             return Err(StoreError("there are no rows on disk: [store] url keeps them in memory".to_owned()));
         }
         StoreUrl::Sqlite(file) => {
-            let opened = Expected::of(config)?.open_file(Path::new(file), seals).await?;
+            let opened = Expected::read_only(config)?.open_file(Path::new(file), seals).await?;
             let mut store = Sqlite::on(opened, calendar).await?;
             let removed = store.remove_after(last).await?;
             store.close().await;

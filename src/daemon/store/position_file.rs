@@ -5,24 +5,23 @@
 //!
 //! Invariant: the file is never ahead of the ledger, since it records only committed transactions.
 //!
-//! Spec: docs/cluster/recovery.md, An older ledger.
+//! Spec: docs/cluster/recovery.md, The state folder.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::{self, ErrorKind, Write as _};
 use std::path::{Path, PathBuf};
 
-use firedrill_core::config::{Config, LedgerId, StoreUrl};
+use firedrill_core::config::LedgerId;
 use firedrill_core::id::NodeId;
 use firedrill_runtime::node::backend::{AcceptanceId, Acceptances, Activation, Served, Site, Writes};
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde::{Deserialize, Serialize};
+
+use crate::state_folder::replace_file;
 
 const FORMAT: u32 = 1;
 /// A file that has grown by this much is rewritten.
 const APPENDED_BYTES_MAX: usize = 256 << 10;
-/// The characters of a node id that are escaped in a file name.
-const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 
 #[derive(Serialize, Deserialize)]
 struct Header {
@@ -66,7 +65,7 @@ pub(super) struct Recorded {
 }
 
 impl Recorded {
-    fn read(path: &Path) -> io::Result<Option<Self>> {
+    pub(super) fn read(path: &Path) -> io::Result<Option<Self>> {
         let bytes = match fs::read(path) {
             Err(why) if why.kind() == ErrorKind::NotFound => return Ok(None),
             bytes => bytes?,
@@ -109,73 +108,19 @@ impl Recorded {
         changed.map(|((node, slot), count)| format!("{}\n", serde_json::json!([node, slot, count]))).collect()
     }
 
-    /// Replaces the file atomically and durably.
-    fn write(&self, path: &Path) -> io::Result<()> {
-        let mut options = File::options();
-        options.write(true).create(true).truncate(true);
-        #[cfg(unix)]
-        std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
-
-        let partial = path.with_added_extension("new");
-        let mut file = options.open(&partial)?;
-        file.write_all(self.text()?.as_bytes())?;
-        file.sync_all()?;
-
-        fs::rename(&partial, path)?;
-        #[cfg(unix)]
-        File::open(path.with_file_name("."))?.sync_all()?;
-        Ok(())
+    pub(super) fn write(&self, path: &Path) -> io::Result<()> {
+        replace_file(path, &self.text()?)
     }
 }
 
-/// Where a node keeps the file.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Location {
-    /// Only here does the file make the node refuse an older ledger.
-    StateFolder,
-    BesideSqlite,
-    /// This folder may be remote, or absent. Payments never wait for it.
-    ArchiveFolder,
-}
-
-/// The position file of one node.
+/// The position file in a node's state folder.
 #[derive(Debug, Clone)]
 pub(super) struct PositionFile {
     pub(super) path: PathBuf,
-    pub(super) location: Location,
     pub(super) node: String,
 }
 
 impl PositionFile {
-    /// None if the node has no durable ledger, or no folder to write to.
-    pub(super) fn of(config: &Config) -> Option<Self> {
-        let netting = config.netting.as_ref()?;
-        let node = config.cluster.node_id.as_ref().map_or("node", |node| node.as_str());
-        let name = format!("{}.position", utf8_percent_encode(node, ESCAPED));
-
-        let (path, location) = match (&config.store.url, &config.store.state_folder) {
-            (StoreUrl::Memory, _) => return None,
-            (_, Some(folder)) => (Path::new(folder).join(name), Location::StateFolder),
-            (StoreUrl::Sqlite(file), None) => (format!("{file}.position").into(), Location::BesideSqlite),
-            (StoreUrl::Postgres(_), None) => {
-                let folder = netting.archive.as_ref()?.folder.as_ref()?;
-                (Path::new(folder).join(format!(".{name}")), Location::ArchiveFolder)
-            }
-        };
-        Some(Self { path, location, node: node.to_owned() })
-    }
-
-    pub(super) fn read(&self) -> io::Result<Option<Recorded>> {
-        Recorded::read(&self.path)
-    }
-
-    /// Checks that the file can be written, without changing it.
-    pub(super) fn probe(&self) -> io::Result<()> {
-        let probe = self.path.with_added_extension(format!("probe-{}", std::process::id()));
-        File::create(&probe)?;
-        fs::remove_file(probe)
-    }
-
     /// Whether an operator has accepted that the recorded ledger, with the `found` writes, lacks `recorded` transactions.
     pub(super) fn is_loss_accepted(
         &self,
@@ -183,12 +128,11 @@ impl PositionFile {
         found: &Writes,
         acceptances: &Acceptances,
     ) -> bool {
-        debug_assert_eq!(self.location, Location::StateFolder, "no other file refuses a ledger");
         acceptances.cover(&self.node, &recorded.writes, found) || self.has_consent_to(recorded.ledger, found)
     }
 
     /// Where `--accept-loss` of release 0.1.4 wrote the position from which this node may go on, once.
-    fn consent(&self) -> PathBuf {
+    pub(super) fn consent(&self) -> PathBuf {
         self.path.with_extension("accepted")
     }
 
@@ -202,7 +146,7 @@ impl PositionFile {
 /// Keeps a position file up to date.
 #[derive(Debug)]
 pub(super) struct PositionWriter {
-    file: PositionFile,
+    pub(super) path: PathBuf,
     /// What the file has. None at the start and after an error, when its last line may be torn.
     saved: Option<Recorded>,
     appended_bytes: usize,
@@ -210,8 +154,8 @@ pub(super) struct PositionWriter {
 }
 
 impl PositionWriter {
-    pub(super) const fn new(file: PositionFile) -> Self {
-        Self { file, saved: None, appended_bytes: 0, is_synced: true }
+    pub(super) const fn new(path: PathBuf) -> Self {
+        Self { path, saved: None, appended_bytes: 0, is_synced: true }
     }
 
     /// Whether this is the position that was written last.
@@ -229,14 +173,14 @@ impl PositionWriter {
             && earlier.writes.acceptance == position.writes.acceptance
             && earlier.served == position.served
             && self.appended_bytes < APPENDED_BYTES_MAX
-            && let Ok(mut file) = File::options().append(true).open(&self.file.path)
+            && let Ok(mut file) = File::options().append(true).open(&self.path)
         {
             let lines = position.lines_since(&earlier.writes);
             file.write_all(lines.as_bytes())?;
             self.appended_bytes += lines.len();
             self.is_synced &= lines.is_empty();
         } else {
-            position.write(&self.file.path)?;
+            position.write(&self.path)?;
             self.appended_bytes = 0;
             self.is_synced = true;
         }
@@ -245,16 +189,12 @@ impl PositionWriter {
         Ok(())
     }
 
-    /// Records a position, so that it also survives a power loss. This uses up a consent of release 0.1.4.
+    /// Records a position, so that it also survives a power loss.
     pub(super) fn write_durably(&mut self, position: Recorded) -> io::Result<()> {
         self.write(position)?;
         if !self.is_synced {
-            File::options().append(true).open(&self.file.path)?.sync_data()?;
+            File::options().append(true).open(&self.path)?.sync_data()?;
             self.is_synced = true;
-        }
-
-        if self.file.location == Location::StateFolder && self.file.consent().exists() {
-            fs::remove_file(self.file.consent())?;
         }
         Ok(())
     }

@@ -21,6 +21,7 @@ fn locked(test: &str, more: &[(&str, &str)]) -> Daemon {
     command
         .envs(cluster_env("a", &[]))
         .env("FIREDRILL_SERVER__BIND_ADDR", "0.0.0.0:0")
+        .env("FIREDRILL_SERVER__ALLOW_PLAIN_HTTP", "true")
         .env("FIREDRILL_SERVER__READ_TOKENS", READ)
         .env("FIREDRILL_SERVER__WRITE_TOKENS", format!("{WRITE},another-write-token"))
         .envs(more.iter().copied());
@@ -400,7 +401,7 @@ fn flood(addr: SocketAddr, connections: usize) -> Vec<TcpStream> {
         "",
         "GET /hea",
         "GET /members HTTP/1.1\r\nHost: localhost\r\n",
-        "POST /netting/sweep HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\n1",
+        "POST /counters/slow HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\n1",
     ];
     let begin = now();
     let open = |begun: &&str| {

@@ -22,6 +22,7 @@ mod operate;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod outside;
 #[cfg(unix)]
+mod own_token;
 mod page;
 mod patience;
 #[cfg(unix)]

@@ -85,7 +85,7 @@ impl Walk {
         match command[0].as_str() {
             "export" => {
                 let pairs = command[1..].iter().filter_map(|pair| pair.split_once('='));
-                exported.extend(pairs.map(|(name, value)| (name.to_owned(), value.to_owned())));
+                exported.extend(pairs.map(|(name, value)| (name.to_owned(), self.expand(value))));
             }
             "cargo" => {
                 assert_eq!(command[1..], ["run", "--release", "-p", "firedrill-daemon"]);
@@ -93,7 +93,13 @@ impl Walk {
             }
             "firedrilld" => self.start(&command[1..], exported),
             // The client of these tests has no TLS.
-            "curl" if !command.contains(&"--cacert".to_owned()) => self.ask(&command[1..], comment),
+            "curl" if !command.contains(&"--cacert".to_owned()) => {
+                let token = exported.iter().find(|(name, _)| name == "TOKEN").map_or("", |(_, token)| token);
+                self.ask(
+                    &Vec::from_iter(command[1..].iter().map(|word| word.replace("$TOKEN", token))),
+                    comment,
+                );
+            }
             "sqlite3" => self.query(&command[1], &command[2]),
             "openssl" | "curl" => {
                 let mut shell = std::process::Command::new("sh");
@@ -105,9 +111,20 @@ impl Walk {
         }
     }
 
+    /// The value of a variable, which may be the output of `firedrilld`.
+    fn expand(&self, value: &str) -> String {
+        let Some(args) = value.strip_prefix("$(firedrilld ").and_then(|rest| rest.strip_suffix(')')) else {
+            return value.to_owned();
+        };
+
+        let output = support::firedrilld_in(&self.dir).args(args.split(' ')).output().unwrap();
+        assert!(output.status.success(), "{value}: {output:?}");
+        String::from_utf8(output.stdout).unwrap().trim_end().to_owned()
+    }
+
     fn start(&mut self, args: &[String], exported: &[(String, String)]) {
-        let mut command = firedrilld(&format!("page-elsewhere-{}", self.nodes.len()));
-        command.args(args).envs(exported.iter().cloned()).current_dir(&self.dir);
+        let mut command = support::firedrilld_in(&self.dir);
+        command.args(args).envs(exported.iter().cloned());
         self.nodes.push(Daemon::spawn(command));
     }
 

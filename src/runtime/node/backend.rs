@@ -14,15 +14,17 @@ use firedrill_core::netting::takeover::{EvictionError, Heartbeat, Roster, Setup,
 
 pub use super::exposition::CONTENT_TYPE as METRICS_CONTENT_TYPE;
 pub use super::feed::{History, Mark, mark};
+pub use super::handle::HttpPolicy;
 pub use super::health::{ArchiveHealth, Member, Status};
 pub use super::meter::{Forwarded, Meter, Operation};
 pub use super::reachability::Reachability;
 pub use super::takeover::takeover_timeout;
 use super::transfers::Transfer;
 pub use super::verify::acceptance::{Acceptance, AcceptanceId, Acceptances, LossReport};
-pub use super::verify::activation::{Activation, Ballot, Site};
+pub use super::verify::activation::{Activation, Ballot, Provenance, Site};
 pub use super::verify::gate::Gate;
 pub use super::verify::position::{Comparison, Known, Position, Served, Slot, Writes};
+pub use super::verify::recipient::{Recipient, RecipientRecord};
 pub use super::verify::settings::{CreditTerms, Setting, amount, capacity, minor_unit, supply};
 pub use crate::cluster::random_seed;
 use crate::store::{Ledger, Store, StoreError, StoreFuture};
@@ -41,6 +43,8 @@ pub struct Stores {
     pub ledger: Option<Arc<dyn LedgerBackend>>,
     /// For `netting.takeover_after_ms`. The ledger then has to check the owner of each append.
     pub takeover: Option<Setup>,
+    /// For `[issuance]`, on a node that has a state folder.
+    pub recipient: Option<Arc<dyn RecipientRecord>>,
 }
 
 /// A ledger that a node can verify. Every transaction has to pass its [`Gate`], except those of [`examine`](Self::examine),
@@ -78,13 +82,10 @@ pub trait LedgerBackend: Ledger {
     /// Applies [`Roster::set_evicted`], and returns the roster afterwards. Only a node with take-over calls this.
     fn set_evicted(&self, node: NodeId, is_evicted: bool) -> Query<'_, Result<Roster, EvictionError>>;
 
-    /// Whether a loss of transactions needs the consent of an operator.
-    fn refuses_losses(&self) -> bool;
-
-    /// Whether an operator has accepted that the store lacks writes which this node has recorded. Called only if it [refuses losses](Self::refuses_losses).
+    /// Whether an operator has accepted that the store lacks writes which this node has recorded.
     fn is_loss_accepted<'a>(&'a self, comparison: &'a Comparison) -> StoreFuture<'a, bool>;
 
-    /// Records the position durably for the next process, if the node has a place for it.
+    /// Records the position durably for the next process.
     fn save_position(&self) -> Query<'_, ()>;
 
     /// The state of the store; none if it now holds another ledger, or none at all.
@@ -93,14 +94,16 @@ pub trait LedgerBackend: Ledger {
     /// Votes until the future is dropped, or until the ballot is carried and the copy is activated. Only a shared ledger has copies.
     fn vote<'a>(&'a self, ballot: &'a Ballot) -> Query<'a, ()>;
 
-    /// Records these nodes as members of a shared ledger.
+    /// Records these nodes as members of a shared ledger, and the address at which this node reaches it.
     fn enrol<'a>(&'a self, nodes: &'a BTreeSet<NodeId>) -> Query<'a, ()>;
 
     /// Records in this instance of a shared ledger what a node that refuses it has seen.
     fn store_report(&self, instance: Instance, report: LossReport) -> Query<'_, ()>;
 
-    /// Evidence from outside the database that another ledger had the money, and what to do about it.
-    fn evidence_of_another(&self, has_money: bool, has_failed_over: bool) -> StoreFuture<'_, Option<String>>;
+    /// Whether the node's state folder names another ledger. The daemon does not start in that case, but a start in a drill cannot fail.
+    fn remembers_another_ledger(&self) -> bool {
+        false
+    }
 
     /// Makes the next transaction use a new connection.
     fn reconnect(&self);
@@ -179,8 +182,10 @@ pub struct StoreState {
     pub has_money: bool,
     /// None for a ledger that nodes cannot share.
     pub activation: Option<Activation>,
-    /// Whether it is at another site than the one at which it was activated.
-    pub is_copy: bool,
+    /// Whether it is the database that was activated.
+    pub provenance: Provenance,
+    /// Whether the ledger records another address than the one at which this node reaches it, or none.
+    pub is_at_new_address: bool,
     /// The nodes that an operator keeps off the list of take-over.
     pub evicted: BTreeSet<NodeId>,
 }

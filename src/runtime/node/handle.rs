@@ -35,12 +35,22 @@ pub(super) struct Inner {
     netting: Option<Weak<Netting>>,
     pub(super) meter: Arc<Meter>,
     has_store: bool,
+    http: HttpPolicy,
     stage: Watched<Stage>,
     pub(super) next_batch: AtomicU64,
     /// Each audit copies all rows, so only one runs at a time.
     pub(super) auditing: Arc<Mutex<()>>,
     /// Callers that time out and retry must not use up the connections to the database.
     pub(super) reconciling: Arc<Mutex<()>>,
+}
+
+/// The settings that the routers of a node follow. This serves `firedrill-daemon`, and may change.
+#[derive(Debug, Clone, Copy)]
+pub struct HttpPolicy {
+    /// `health.detailed`.
+    pub is_health_detailed: bool,
+    /// `server.allow_plain_http`.
+    pub allows_plain_http: bool,
 }
 
 pub(super) struct Netting {
@@ -71,11 +81,21 @@ impl NodeHandle {
             netting: netting.map(Arc::downgrade),
             meter,
             has_store: config.issuance.is_some() || config.netting.is_some(),
+            http: HttpPolicy {
+                is_health_detailed: config.health.detailed,
+                allows_plain_http: config.server.allow_plain_http,
+            },
             stage: Watched::new(Stage::Serving),
             next_batch: AtomicU64::new(0),
             auditing: Arc::default(),
             reconciling: Arc::default(),
         }))
+    }
+
+    /// This serves `firedrill-daemon`, and may change.
+    #[doc(hidden)]
+    pub fn http_policy(&self) -> HttpPolicy {
+        self.0.http
     }
 
     /// This node's id.

@@ -59,7 +59,18 @@ struct Components {
 #[derive(Debug, Serialize)]
 struct Component<T> {
     status: Status,
-    details: T,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    details: Option<T>,
+}
+
+impl<T> Component<T> {
+    const fn up(details: T) -> Self {
+        Self { status: Status::Up, details: Some(details) }
+    }
+
+    fn without_details(self) -> Self {
+        Self { details: None, ..self }
+    }
 }
 
 #[derive(Debug, Serialize)]
@@ -179,6 +190,21 @@ impl From<MemberView> for Member {
 }
 
 impl Health {
+    /// Only the status of the node and of each component, for callers who must not learn the members.
+    #[must_use]
+    pub fn without_details(self) -> Self {
+        let Components { membership, issuance, netting, archive, takeover, store } = self.components;
+        let components = Components {
+            membership: membership.without_details(),
+            issuance: issuance.map(Component::without_details),
+            netting: netting.map(Component::without_details),
+            archive: archive.map(Component::without_details),
+            takeover: takeover.map(Component::without_details),
+            store: store.map(Component::without_details),
+        };
+        Self { components, ..self }
+    }
+
     pub(crate) fn of(
         view: NodeView,
         issuance: Option<IssuanceHealth>,
@@ -193,15 +219,15 @@ impl Health {
             member_count: view.members.len(),
             members: view.members.into_iter().map(Member::from).collect(),
         };
-        let membership = Component { status: Status::Up, details };
-        let issuance = issuance.map(|details| Component { status: Status::Up, details });
-        let netting = netting.map(|details| Component { status: Status::Up, details });
+        let membership = Component::up(details);
+        let issuance = issuance.map(Component::up);
+        let netting = netting.map(Component::up);
         let archive = meter.map(|meter| meter.archived(|health| health.clone()));
         let archive = archive.filter(|archive| archive.after_days.is_some());
-        let archive = archive.map(|details| Component { status: Status::Up, details });
+        let archive = archive.map(Component::up);
         let takeover = meter.and_then(|meter| meter.look().takeover.clone());
-        let takeover = takeover.map(|details| Component { status: Status::Up, details });
-        let store = store.map(|details| Component { status: Status::Up, details });
+        let takeover = takeover.map(Component::up);
+        let store = store.map(Component::up);
         Self {
             status: Status::Up,
             components: Components { membership, issuance, netting, archive, takeover, store },

@@ -18,6 +18,7 @@ use firedrill_core::time::Now;
 use tokio::time::Instant;
 
 use super::takeover::TakeoverHealth;
+use super::verify::recipient::Choice;
 use crate::node::backend::{LedgerBackend, RequestFailure};
 use crate::node::health::ArchiveHealth;
 use crate::node::readiness::Readiness;
@@ -403,10 +404,11 @@ impl<O: Observer> Observer for Watch<O> {
     }
 }
 
-/// A ledger that counts and times its answers.
+/// A ledger that counts and times its answers, and takes credits only if it is their recipient.
 pub(crate) struct Metered {
     pub(crate) ledger: Arc<dyn LedgerBackend>,
     pub(crate) meter: Arc<Meter>,
+    pub(crate) choice: Option<Arc<Choice>>,
 }
 
 impl Ledger for Metered {
@@ -421,6 +423,13 @@ impl Ledger for Metered {
                 request,
                 Request::PostChunk { .. } | Request::PostComp { .. } | Request::ReplayOne { .. }
             );
+
+            if is_credit
+                && let Some(choice) = &self.choice
+                && !choice.admits_credit().await
+            {
+                return Err(Unavailable);
+            }
 
             let answer = self.ledger.execute(request).await;
             if is_payment && answer == Err(RequestFailure::Store) {

@@ -118,16 +118,17 @@ impl Node {
         let mut config = config.clone();
         resolve_advertised(&net, &mut config.cluster).await?;
         prepare_credits(&config, &mut stores).await.map_err(StartError::Store)?;
-        let mut verifier = Verifier::new(&mut config, &stores);
+        let boot_id = seed.fork("takeover").rng().u64();
+        let mut verifier = Verifier::new(&mut config, &stores, boot_id);
 
         let meter = Arc::new(Meter::of(&config));
         let netting = config.netting.as_ref().zip(stores.ledger).map(|(netting, backend)| {
-            let metered = Metered { ledger: Arc::clone(&backend), meter: Arc::clone(&meter) };
+            let choice = verifier.choice.clone();
+            let metered = Metered { ledger: Arc::clone(&backend), meter: Arc::clone(&meter), choice };
             Arc::new(Netting { addresses: netting.nodes.clone(), ledger: Arc::new(metered), backend })
         });
         let ledger: Option<Arc<dyn Ledger>> = netting.as_ref().map(|netting| Arc::clone(&netting.ledger));
 
-        let boot_id = seed.fork("takeover").rng().u64();
         let observer = Watch { meter: Arc::clone(&meter), next: observer };
         let driver = Driver { net, clock, seed, observer, store: stores.rows, ledger };
         let cluster = Cluster::spawn(driver.bind_with(&for_driver(&config), boot).await?);

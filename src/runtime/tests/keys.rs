@@ -35,6 +35,7 @@ fn other_value(key: &Key) -> String {
             return (key.default.map_or(unset, |value| value.parse::<u64>().unwrap()) + 1).to_string();
         }
         Kind::FilePath => return file("keys.secret", OTHER_SECRET),
+        Kind::Bool if key.default == Some("false") && key.name != "enabled" => "true",
         Kind::Bool => "false",
         Kind::Text if key.name == "ledger_id" => "0000000000000001",
         Kind::Secret | Kind::Secrets | Kind::Tokens => OTHER_SECRET,

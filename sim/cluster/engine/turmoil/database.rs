@@ -19,14 +19,14 @@ use firedrill_core::netting::takeover::{EvictionError, Heartbeat, Roster, Setup,
 use firedrill_core::time::WallTime;
 use firedrill_runtime::node::backend::{
     AcceptanceId, Acceptances, Activation, Ballot, CreditTerms, Instance, Lineage, LossReport, Position,
-    Query, RequestFailure, Served, StoreState, Writes,
+    Provenance, Query, RequestFailure, Served, StoreState, Writes,
 };
 use firedrill_runtime::task::sleep;
 use firedrill_runtime::{StoreError, StoreFuture};
 use firedrill_sim_node::ledger::Connection;
 use firedrill_world::{HostIx, Instant, Service as _};
 
-use super::database_state::{Databases, Late, SlotName, StateFolder, WrongDatabase};
+use super::database_state::{Databases, Late, Operator, SlotName, WrongDatabase};
 use super::fabric::{Fabric, Lookups, State};
 use super::record::{Record, What};
 use crate::engine::store_server::{HeartbeatArrival, StoreServer, Ticket};
@@ -93,7 +93,8 @@ impl State {
                 return place.up;
             }
             ExtraFault::StateFolder { host, accepts_losses } => {
-                self.hosts[host.0].state_folder.get_or_insert_default().accepts_losses = *accepts_losses;
+                self.hosts[host.0].state_folder.operator =
+                    if *accepts_losses { Operator::Present } else { Operator::Absent };
             }
             ExtraFault::Backup => self.back_up(),
             ExtraFault::Takeover => self.databases.has_takeover = true,
@@ -123,13 +124,20 @@ impl State {
     /// Does what `--accept-loss` does, if this host's operator accepts the losses of the cluster's ledger.
     fn accept_loss(&mut self, host: HostIx) {
         let place = &self.hosts[host.0];
-        let Some(StateFolder { position, accepts_losses: true, .. }) = &place.state_folder else { return };
-        if !place.database.is_current() {
+        let accepts_losses = match place.state_folder.operator {
+            Operator::Unscripted => {
+                self.hosts.iter().all(|peer| peer.state_folder.operator != Operator::Absent)
+            }
+            Operator::Absent => false,
+            Operator::Present => true,
+        };
+        if !accepts_losses || !place.database.is_current() {
             return;
         }
 
         let node = place.config.cluster.node_id.as_ref().map(NodeId::to_string).unwrap_or_default();
-        let own = position.clone().map(|writes| LossReport { node, writes, evicted: None });
+        let own =
+            place.state_folder.position.clone().map(|writes| LossReport { node, writes, evicted: None });
 
         let Databases { writes, acceptances, .. } = &mut self.databases;
         let id = AcceptanceId(acceptances.latest().0 + 1);
@@ -153,11 +161,11 @@ impl State {
     }
 
     /// Completes a move as the manual says: once no node reaches another database, the operator runs `--accept-loss` if nodes may be
-    /// unable to activate the new one. While a state folder refuses losses, the operator does not run that command.
+    /// unable to activate the new one. While a `state_folder` step lasts, the operator does not run that command.
     fn activate_for(&mut self, host: HostIx, served: Option<&Served>) {
         let place = &self.hosts[host.0];
         let database = place.database;
-        let has_operator = place.state_folder.as_ref().is_none_or(|folder| folder.accepts_losses);
+        let has_operator = place.state_folder.operator != Operator::Absent;
         if !has_operator || !database.is_current() || !self.databases.activations.is_copy(database) {
             return;
         }
@@ -405,7 +413,7 @@ impl HostConnection {
     }
 
     fn saved_position(&self) -> Option<Writes> {
-        self.fabric.lock().hosts[self.host.0].state_folder.as_ref()?.position.clone()
+        self.fabric.lock().hosts[self.host.0].state_folder.position.clone()
     }
 
     fn route(&self) -> Route {
@@ -476,11 +484,8 @@ impl Connection for HostConnection {
         let database = route.database;
         let is_starting = self.is_starting.swap(false, Ordering::Relaxed);
         if is_starting && self.is_of_cluster() {
-            let served = self.fabric.lock().hosts[self.host.0]
-                .state_folder
-                .as_ref()
-                .map(|folder| folder.served.clone());
-            position.known().served = served.flatten();
+            let served = self.fabric.lock().hosts[self.host.0].state_folder.served.clone();
+            position.known().served = served;
             position.known().writes = self.saved_position().unwrap_or_default();
         }
 
@@ -494,7 +499,9 @@ impl Connection for HostConnection {
                 writes: known.compare(tables.writes.clone(), tables.acceptances.clone()),
                 has_money: !tables.ledger.balances.is_empty(),
                 activation: Some(tables.activation),
-                is_copy: tables.is_copy,
+                // Simulated databases have no addresses, and so no snapshots that look like a crash.
+                provenance: if tables.is_copy { Provenance::Copy } else { Provenance::Activated },
+                is_at_new_address: false,
                 // The verb `evict` does not go through a node, and so is no transaction that nodes could miss.
                 evicted: BTreeSet::new(),
             })
@@ -542,14 +549,9 @@ impl Connection for HostConnection {
         }))
     }
 
-    fn refuses_losses(&self) -> bool {
-        self.fabric.lock().hosts[self.host.0].state_folder.is_some()
-    }
-
     fn save_position(&self, position: &Position) {
-        if let Some(folder) = &mut self.fabric.lock().hosts[self.host.0].state_folder
-            && self.is_of_cluster()
-        {
+        if self.is_of_cluster() {
+            let folder = &mut self.fabric.lock().hosts[self.host.0].state_folder;
             let known = position.known();
             folder.position = Some(known.writes.clone());
             folder.served.clone_from(&known.served);

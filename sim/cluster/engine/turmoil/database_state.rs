@@ -46,8 +46,19 @@ pub(super) struct StateFolder {
     /// The transactions of the cluster's ledger that it knows of; none until it has served that ledger.
     pub(super) position: Option<Writes>,
     pub(super) served: Option<Served>,
-    /// Whether an operator runs `--accept-loss` for this host whenever it finds a loss.
-    pub(super) accepts_losses: bool,
+    pub(super) operator: Operator,
+}
+
+/// Whether somebody runs `--accept-loss` for a host whenever it finds a loss.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Operator {
+    /// No `state_folder` step has named the host. Its losses are accepted, unless that would overrule such a step for another host.
+    #[default]
+    Unscripted,
+    /// Such a step lasts.
+    Absent,
+    /// Such a step has ended.
+    Present,
 }
 
 /// A request to the store that arrives long after it was given up.

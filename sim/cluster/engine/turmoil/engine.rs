@@ -231,7 +231,8 @@ impl TurmoilEngine {
             }
             if lose_disk {
                 place.disk.lose();
-                place.state_folder.iter_mut().for_each(|folder| folder.position = None);
+                place.state_folder.position = None;
+                place.state_folder.served = None;
             }
             state.faults.mark(fault);
         }

@@ -91,7 +91,7 @@ pub(super) struct Place {
     pub(super) lookups: Lookups,
     /// In this boot, received frames that are signed with this secret are [translated](crate::engine::dialect).
     pub(super) foreign_secret: Option<Secret>,
-    pub(super) state_folder: Option<StateFolder>,
+    pub(super) state_folder: StateFolder,
     /// Asks the process for a graceful departure.
     pub(super) stop: Arc<Notify>,
     /// The process has departed and its kernel has nothing left to send.
@@ -200,7 +200,7 @@ impl Fabric {
                 fails_accept: false,
                 lookups: Lookups::None,
                 foreign_secret: None,
-                state_folder: None,
+                state_folder: StateFolder::default(),
                 stop: Arc::new(Notify::new()),
                 finished: false,
                 waiting: Vec::new(),

@@ -59,7 +59,8 @@ pub(super) struct HostCauses {
     /// A node that has opened another ledger keeps refusing the right one until it restarts.
     booted_on_empty: bool,
     pub(super) hears_foreign_frames: bool,
-    pub(super) has_state_folder: bool,
+    /// Whether a `state_folder` step has named it.
+    is_scripted: bool,
     refuses_losses: bool,
     /// The transfers that it has confirmed while it refused losses, in any boot.
     recorded: Vec<Key>,
@@ -179,15 +180,23 @@ impl Causes {
 
     pub(super) fn set_state_folder(&mut self, at: Instant, host: HostIx, accepts_losses: bool) {
         let causes = &mut self.hosts[host.0];
-        causes.has_state_folder = true;
+        causes.is_scripted = true;
         causes.refuses_losses = !accepts_losses;
-        causes.may_refuse.set(at, !accepts_losses && self.rolled_back_at.is_some());
-
+        self.look_for_refusals(at);
         self.look_for_operator(at);
 
         // An acceptance is recorded in the ledger, and so applies to every node that has reported its loss there.
         if accepts_losses {
             self.hosts.iter_mut().for_each(|causes| causes.lose_position(at));
+        }
+    }
+
+    /// While a `state_folder` step lasts, nobody accepts a loss for its hosts, or for those that no such step has named.
+    fn look_for_refusals(&mut self, at: Instant) {
+        let is_any_refusing = self.hosts.iter().any(|causes| causes.refuses_losses);
+        for causes in &mut self.hosts {
+            let lacks_operator = if causes.is_scripted { causes.refuses_losses } else { is_any_refusing };
+            causes.may_refuse.set(at, lacks_operator && self.rolled_back_at.is_some());
         }
     }
 
@@ -197,9 +206,9 @@ impl Causes {
         self.is_failing_over = true;
         self.look_for_witness(at);
 
-        let is_accepted = self.hosts.iter().any(|causes| causes.has_state_folder && !causes.refuses_losses);
+        let is_accepted = self.hosts.iter().any(|causes| causes.is_scripted && !causes.refuses_losses);
+        self.look_for_refusals(at);
         for causes in self.hosts.iter_mut().filter(|causes| causes.refuses_losses) {
-            causes.may_refuse.set(at, true);
             if is_accepted {
                 causes.lose_position(at);
             } else if causes.recorded.iter().any(&is_lost) {
@@ -304,10 +313,7 @@ impl Causes {
     /// Whether this node has started on an empty database, while the others have one with money.
     pub(super) fn is_stray(&self, host: HostIx, now: Instant) -> bool {
         let own = &self.hosts[host.0];
-        own.booted_on_empty
-            && !own.has_state_folder
-            && own.database == Database::Empty
-            && !self.disputed.overlaps(now, Duration::ZERO)
+        own.booted_on_empty && own.database == Database::Empty && !self.disputed.overlaps(now, Duration::ZERO)
     }
 
     /// Whether any node has ever had another database.

@@ -227,11 +227,11 @@ impl Model {
             if causes.is_prompt() && self.causes.crashed_at.is_none() {
                 same("a fault of the wrong store in its health", store["faults"] != json!([]), true)?;
                 if self.causes.is_stray(host, at) {
-                    same(
-                        "the fault of its empty store",
-                        &store["faults"][0]["cause"],
-                        &json!("ledger_behind"),
-                    )?;
+                    // Its own state folder shows the mistake, or else its peers do.
+                    let cause = store["faults"][0]["cause"].as_str();
+                    let is_named =
+                        matches!(cause, Some("ledger_missing" | "ledger_behind" | "credited_elsewhere"));
+                    same("a fault that names its empty store", is_named, true)?;
                     same("its readiness on an empty store", status.is_ready, false)?;
                 }
             }

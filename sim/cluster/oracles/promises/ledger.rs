@@ -68,7 +68,7 @@ pub(super) struct Client {
     pub(super) booted_on: Database,
     booted_at: Instant,
     pub(super) redirected_at: Option<Instant>,
-    /// Since when it has had a state folder.
+    /// Since when a `state_folder` step has kept its operator from accepting losses.
     pub(super) state_folder: Option<Instant>,
     /// When its operator accepted the losses of the ledger.
     pub(super) accepted_at: Option<Instant>,

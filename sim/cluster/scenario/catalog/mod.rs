@@ -243,4 +243,4 @@ pub const MESSAGES: &[(&str, &str)] = &[
 ];
 
 /// Sections of the configuration that this version does not know yet.
-pub const LATER_CONFIG: &[&str] = &["store"];
+pub const LATER_CONFIG: &[&str] = &["store", "health"];

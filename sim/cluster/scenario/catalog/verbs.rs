@@ -259,8 +259,9 @@ const NETTING: &[Verb] = &[
         name: "state_folder",
         keys: &[WHO],
         example: "state_folder = \"all\"",
-        doc: "Gives nodes a `store.state_folder`, so that they refuse a ledger that has lost transactions, even \
-              after a restart. Only turmoil runs this.",
+        doc: "Leaves nodes to the evidence in their state folders: while the step lasts, they refuse a ledger that has \
+              lost transactions, even after a restart. In a drill without this step, an operator accepts each loss at \
+              once. Only turmoil runs this.",
         ends: Some(
             "accepts the losses of `crash_store` that nodes have reported, like `firedrilld --accept-loss`",
         ),

@@ -53,6 +53,8 @@ fn each_variable_overrides_the_file_for_its_key_alone() {
         ("FIREDRILL_SERVER__TLS_KEY_FILE", "other.key"),
         ("FIREDRILL_SERVER__TLS_CA_FILE", "other-ca.crt"),
         ("FIREDRILL_SERVER__TLS_PEER_NAME", "other.internal"),
+        ("FIREDRILL_SERVER__ALLOW_PLAIN_HTTP", "false"),
+        ("FIREDRILL_HEALTH__DETAILED", "false"),
         ("FIREDRILL_ISSUANCE__ENABLED", "false"),
         ("FIREDRILL_ISSUANCE__ISSUER", "web-3"),
         ("FIREDRILL_ISSUANCE__WIDTH", "3"),
@@ -135,6 +137,8 @@ fn each_variable_overrides_the_file_for_its_key_alone() {
         |c| tls(c).key_file = "other.key".into(),
         |c| tls(c).ca_file = Some("other-ca.crt".into()),
         |c| tls(c).peer_name = Some("other.internal".into()),
+        |c| c.server.allow_plain_http = false,
+        |c| c.health.detailed = false,
         |c| c.issuance = None,
         |c| issuance(c).issuer = NodeId::new("web-3").unwrap(),
         |c| issuance(c).width = 3,
@@ -184,10 +188,17 @@ fn each_variable_overrides_the_file_for_its_key_alone() {
 }
 
 #[test]
-fn an_empty_variable_is_unset() {
+fn an_empty_variable_is_unset_unless_it_is_a_name() {
     let text = file_of(|key| Some(value_of(key).0.into()));
     let mut env: BTreeMap<String, String> = KEYS.iter().map(|key| (key.env(), String::new())).collect();
     env.insert("FIREDRILL_CLUSTER__NO_SUCH_KEY".into(), String::new());
+
+    let refused = Config::parse(&text, &env).unwrap_err();
+    let names = Vec::from_iter(refused.iter().map(|problem| problem.key.as_str()));
+    assert_eq!(names, ["cluster.cluster_name", "cluster.node_id"], "{refused}");
+
+    env.remove("FIREDRILL_CLUSTER__CLUSTER_NAME");
+    env.remove("FIREDRILL_CLUSTER__NODE_ID");
     assert_eq!(Config::parse(&text, &env).unwrap(), expected());
 }
 

@@ -97,6 +97,8 @@ const VALUES: &[(&str, &str, &str)] = &[
     ("server.tls_key_file", "'node.key'", "node.key"),
     ("server.tls_ca_file", "'ca.crt'", "ca.crt"),
     ("server.tls_peer_name", "'peers.internal'", "peers.internal"),
+    ("server.allow_plain_http", "true", "true"),
+    ("health.detailed", "true", "true"),
     ("issuance.enabled", "true", "true"),
     ("issuance.issuer", "\"web-2\"", "web-2"),
     ("issuance.width", "2", "2"),
@@ -179,7 +181,9 @@ fn expected() -> Config {
                 peer_name: Some("peers.internal".into()),
             }),
             idle_timeout_ms: 20_000,
+            allow_plain_http: true,
         },
+        health: HealthConfig { detailed: true },
         issuance: Some(IssuanceConfig {
             issuer: NodeId::new("web-2").unwrap(),
             width: 2,
@@ -223,6 +227,7 @@ fn expected() -> Config {
             ledger_id: "ff00000000000001".parse().ok(),
             state_folder: Some("state".into()),
             max_connections: 4,
+            url_source: UrlSource::Program,
         },
     }
 }

@@ -5,7 +5,7 @@ use super::*;
 #[test]
 fn beyond_loopback_a_token_is_needed_and_any_kind_will_do() {
     for open in ["0.0.0.0:3000", "[::]:0", "10.0.1.7:3000", "[::ffff:10.0.1.7]:3000"] {
-        let bind = format!("[server]\nbind_addr = '{open}'\n");
+        let bind = format!("[server]\nbind_addr = '{open}'\nallow_plain_http = true\n");
         let problem = problem(&bind);
         assert_eq!((problem.key.as_str(), line(&problem.place)), ("server.bind_addr", 2));
         assert!(problem.message.contains("there is no token"), "{problem}");
@@ -18,6 +18,20 @@ fn beyond_loopback_a_token_is_needed_and_any_kind_will_do() {
     }
     for own in ["127.0.0.1:3000", "127.8.8.8:0", "[::1]:3000", "[::ffff:127.0.0.1]:3000"] {
         assert!(parse(&format!("server.bind_addr = '{own}'")).is_ok(), "{own}");
+    }
+}
+
+#[test]
+fn beyond_loopback_plain_http_has_to_be_chosen() {
+    let open = "[server]\nbind_addr = '0.0.0.0:3000'\nwrite_tokens = ['0123456789abcdef']\n";
+
+    for choice in ["", "allow_plain_http = false"] {
+        let problem = problem(&format!("{open}{choice}"));
+        assert_eq!((problem.key.as_str(), line(&problem.place)), ("server.allow_plain_http", 2));
+        assert!(problem.message.contains("clear text"), "{problem}");
+    }
+    for choice in ["allow_plain_http = true", "tls_cert_file = 'node.crt'\ntls_key_file = 'node.key'"] {
+        assert!(parse(&format!("{open}{choice}")).is_ok(), "{choice}");
     }
 }
 

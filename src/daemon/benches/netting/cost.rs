@@ -15,7 +15,7 @@ use firedrill_core::rng::Seed;
 use sqlx::{Connection as _, Executor as _, PgConnection};
 use tokio::runtime::Runtime;
 
-use crate::support::{Daemon, cluster_env, eventually, now, scratch};
+use crate::support::{Daemon, STATE_HOME, cluster_env, eventually, now, scratch};
 use crate::{Client, Kind, pay, server_database};
 
 const ROUNDS: usize = 5;
@@ -128,7 +128,12 @@ impl Server {
 /// A node whose wallets have plenty of money.
 fn funded_node(runtime: &Runtime, binary: &Path, name: &str, kind: Kind, preload: Option<&Path>) -> Daemon {
     let mut command = Command::new(binary);
-    command.env_clear().current_dir(scratch(name)).envs(preload.map(|library| ("LD_PRELOAD", library)));
+    let dir = scratch(name);
+    command
+        .env_clear()
+        .env("XDG_STATE_HOME", dir.join(STATE_HOME))
+        .current_dir(dir)
+        .envs(preload.map(|library| ("LD_PRELOAD", library)));
     command.envs(cluster_env("a", &[]).into_iter().filter(|(key, _)| !key.ends_with("_MS")));
     command.envs([("FIREDRILL_NETTING__ENABLED", "true"), ("FIREDRILL_NETTING__NODES", "a")]);
     if kind == Kind::Postgres {

@@ -11,7 +11,7 @@ use firedrill_core::id::NodeId;
 use firedrill_core::netting::store::memory::LedgerState;
 use firedrill_core::time::WallTime;
 use firedrill_runtime::node::backend::{
-    Acceptance, AcceptanceId, Acceptances, Instance, LossReport, Writes, random_seed,
+    Acceptance, AcceptanceId, Acceptances, Instance, LossReport, Provenance, Writes, random_seed,
 };
 use serde::{Deserialize, Serialize};
 
@@ -168,7 +168,7 @@ impl Job for Accept<'_> {
             insert_report(db.sql, self.id, report).await?;
         }
 
-        let was_copy = activation::is_copy(db.sql).await?;
+        let was_copy = activation::provenance(db.sql).await? != Provenance::Activated;
         if was_copy {
             activation::activate(db.sql).await?;
         }

@@ -6,7 +6,7 @@ use firedrill_runtime::node::backend::{Acceptances, Instance, Known, StoreState,
 use sqlx::PgConnection;
 
 use super::tables::{self, Job};
-use super::{Kind, Ledger, LedgerError, acceptances, activation, in_time, takeover, writes};
+use super::{Address, Kind, Ledger, LedgerError, acceptances, activation, in_time, takeover, writes};
 use crate::store::adopt::id_of;
 use crate::store::columns::{Columns, Done, Failure};
 use crate::store::instance::{Lineage, fingerprint};
@@ -20,12 +20,15 @@ const UNDEFINED_TABLE: &str = "42P01";
 
 impl Ledger {
     /// The state of the store; none if it now holds another ledger, or none at all.
-    pub(crate) async fn examine(&self) -> Result<Option<StoreState>, LedgerError> {
+    pub(in crate::store) async fn examine(
+        &self,
+        address: &Address,
+    ) -> Result<Option<StoreState>, LedgerError> {
         // Taken first: a commit that is acknowledged during the read may be missing from it.
         let known = self.position.known().clone();
 
         let Examined { has_money, writes, acceptances } = match &self.kind {
-            Kind::Postgres(pool) => return in_time(self.examine_postgres(pool, known)).await,
+            Kind::Postgres(pool) => return in_time(self.examine_postgres(pool, known, address)).await,
             Kind::Sqlite { reader, .. } => {
                 self.read_from_sqlite(&mut *reader.inner.lock().await, &Examine).await?
             }
@@ -62,7 +65,12 @@ impl Ledger {
         Ok(transaction)
     }
 
-    async fn examine_postgres(&self, pool: &Pool, known: Known) -> Done<Option<StoreState>> {
+    async fn examine_postgres(
+        &self,
+        pool: &Pool,
+        known: Known,
+        address: &Address,
+    ) -> Done<Option<StoreState>> {
         let mut transaction = pool.place(Priority::HealthCheck).await?.begin(BEGIN).await?;
         let instance = transaction.instance();
 
@@ -82,7 +90,8 @@ impl Ledger {
         let Examined { has_money, writes, acceptances } =
             tables::carry_out(&mut db, &self.witness, &Examine, None).await?;
         let lineage = lineage(db.sql).await?;
-        let (activation, is_copy) = activation::read(db.sql).await?;
+        let (activation, provenance) = activation::read(db.sql).await?;
+        let is_at_new_address = address.is_new(db.sql).await?;
         let evicted = takeover::read_evicted(db.sql).await?;
         let writes = known.compare(writes, acceptances);
         transaction.commit().await?;
@@ -93,7 +102,8 @@ impl Ledger {
             writes,
             has_money,
             activation: Some(activation),
-            is_copy,
+            provenance,
+            is_at_new_address,
             evicted,
         }))
     }

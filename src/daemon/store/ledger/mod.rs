@@ -60,7 +60,7 @@ use tokio::time::{Instant, timeout};
 use tracing::{error, info, warn};
 
 pub(super) use self::acceptances::{Accepted, read as read_acceptances, read_accepted};
-pub(super) use self::activation::is_copy;
+pub(super) use self::activation::{Address, provenance, provenance_without_site};
 pub use self::archive::Record;
 use self::archive::{ARCHIVED, FirstLine, Forget, Old};
 use self::check::Progress;

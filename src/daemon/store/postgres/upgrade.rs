@@ -16,7 +16,7 @@ use crate::store::migrator;
 use crate::store::sql::Sql;
 
 /// The tables, by version.
-const MIGRATIONS: [(i64, &str, &str); 11] = [
+const MIGRATIONS: [(i64, &str, &str); 12] = [
     (1, "netting", include_str!("../../migrations/postgres/1_netting.sql")),
     (2, "positions", include_str!("../../migrations/postgres/2_positions.sql")),
     (3, "seals", include_str!("../../migrations/postgres/3_seals.sql")),
@@ -32,6 +32,7 @@ const MIGRATIONS: [(i64, &str, &str); 11] = [
         "replication_and_encoding",
         include_str!("../../migrations/postgres/11_replication_and_encoding.sql"),
     ),
+    (12, "recovery", include_str!("../../migrations/postgres/12_recovery.sql")),
 ];
 /// From this version on, no migration has to keep readers out.
 const READERS_STAY: i64 = 3;

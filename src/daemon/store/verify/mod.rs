@@ -13,7 +13,7 @@ use std::path::Path;
 
 use firedrill_core::config::{Config, Secret, StoreUrl};
 use firedrill_runtime::StoreError;
-use firedrill_runtime::node::backend::Acceptance;
+use firedrill_runtime::node::backend::{Acceptance, Provenance};
 use sqlx::{PgConnection, SqliteConnection};
 
 pub(super) use self::format::Format;
@@ -69,7 +69,10 @@ impl<'a> Verifier<'a> {
     /// Call this before the snapshot is taken, because a running node goes on to record later positions.
     pub(super) fn for_node(config: &'a Config) -> Self {
         let mut report = Report::default();
-        let expected = Some(Expected::read_only(config, &mut report));
+        let expected = Some(Expected::read_only(config).unwrap_or_else(|StoreError(why)| {
+            report.error(&why);
+            Expected::without_evidence(config)
+        }));
         Self {
             seals: Seals::of(config.store.secret.as_ref()),
             config: Some(config),
@@ -252,14 +255,14 @@ impl<'a> Verifier<'a> {
         let found = Found::read(db.sql).await?;
         if let Found::Ledger(found) = &found {
             self.report.fact(format!("ledger: {}", found.id));
-            if found.is_copy {
+            if found.provenance == Provenance::Copy {
                 self.report
                     .fact("note: it is a copy, and takes no payments until it is activated".to_owned());
             }
         }
 
         if let Some(expected) = &self.expected {
-            self.has_content |= expected.verify_identity(db.sql, &found, &mut self.report).await?;
+            self.has_content |= expected.verify_identity(&found, &mut self.report);
         }
 
         if let Found::Ledger(found) = &found

@@ -31,6 +31,7 @@ fn restore(node: &Node, backup: &std::path::Path) {
         Some(file) => drop(std::fs::copy(backup, file).unwrap()),
         None => client("pg_restore", node, &["--clean", "--exit-on-error", backup.to_str().unwrap()]),
     }
+    node.run("--accept-loss").unwrap();
 }
 
 /// The sessions after a number or a cursor, or the `detail` of the refusal that says that history changed.

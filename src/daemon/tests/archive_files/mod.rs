@@ -36,6 +36,8 @@ fn transfers(numbers: std::ops::Range<u32>) -> Vec<Record> {
 /// Everything in a folder, hidden or not.
 fn entries(folder: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten();
+    // A node also keeps a copy of its position there.
+    let entries = entries.filter(|entry| !entry.file_name().to_string_lossy().contains(".position"));
     entries.map(|entry| entry.path()).collect::<BTreeSet<_>>().into_iter().collect()
 }
 

@@ -21,7 +21,7 @@ fn config(folder: &Path, changes: &[(&str, &str)]) -> Config {
         "[cluster]\nenabled = true\nsecret = 'a secret of the tests'\nnode_id = 'a'\n\
          [issuance]\nenabled = true\nissuer = 'a'\n[netting]\nenabled = true\nnodes = ['a']\n\
          [netting.credit]\naccount = 'wallet:mint'\ncurrency = 'ZEQ'\n\
-         [store]\nsecret = 'a secret of the store'\nurl = 'sqlite:{}/node.db'",
+         [store]\nsecret = 'a secret of the store'\nurl = 'sqlite:{0}/node.db'\nstate_folder = '{0}'",
         folder.display()
     );
     let changes = changes.iter().map(|(key, value)| (format!("FIREDRILL_{key}"), (*value).to_owned()));

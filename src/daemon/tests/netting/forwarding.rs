@@ -68,6 +68,37 @@ fn the_owner_gets_the_key_and_the_token_and_its_answer_comes_back() {
 }
 
 #[test]
+fn a_token_goes_to_another_machine_in_clear_text_only_if_that_is_allowed() {
+    // This is no loopback address, and yet a connection to it stays on this machine.
+    let [address] = free();
+    let published = format!("http=0.0.0.0:{}", address.port());
+    let a = node(
+        "clear-text",
+        "a",
+        &[("CLUSTER__FACTS", &published), ("SERVER__BIND_ADDR", &address.to_string())],
+    );
+
+    for (name, is_allowed) in [("b", "false"), ("c", "true")] {
+        let seed = a.cluster.to_string();
+        let peer = node(
+            "clear-text",
+            name,
+            &[("CLUSTER__SEED_PEERS", &seed), ("SERVER__ALLOW_PLAIN_HTTP", is_allowed)],
+        );
+        assert_eq!(call(&peer, "POST", "/netting/nodes", &json!({"nodes": ["a"]})).status, 200);
+
+        let is_heard = |answer: &Answer| !answer.body.contains("not among the members");
+        let answer = eventually("it hears the owner", || Some(record(&peer)).filter(is_heard));
+        if is_allowed == "true" {
+            assert_eq!(answer.status, 200, "{answer:?}");
+        } else {
+            assert_refused(&answer, "OWNER.UNREACHABLE");
+            assert!(answer.body.contains("allow_plain_http"), "{answer:?}");
+        }
+    }
+}
+
+#[test]
 fn nodes_that_disagree_about_the_owner_make_one_hop() {
     let (a, b) = pair("one-hop", None);
     call(&a, "POST", "/netting/nodes", &json!({"nodes": ["b"]}));

@@ -8,7 +8,7 @@ use sqlx::{Connection as _, Executor as _, PgConnection};
 
 use super::{command, free, pay, start};
 use crate::failover::patiently;
-use crate::support::{Answer, Daemon, PATIENCE, PUSH, eventually, postgres, send};
+use crate::support::{Answer, Daemon, OWN_TOKEN, PATIENCE, PUSH, eventually, postgres, send};
 
 const MEMORY: &str = "sqlite::memory:";
 
@@ -28,7 +28,7 @@ fn batch(name: &str, movements: usize) -> Vec<u8> {
 fn begin(node: &Daemon, method: &str, path: &str, length: usize, body: &[u8]) -> TcpStream {
     let mut stream = TcpStream::connect(node.admin).unwrap();
     stream.set_read_timeout(Some(4 * PATIENCE)).unwrap();
-    write!(stream, "{method} {path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {length}\r\n\r\n")
+    write!(stream, "{method} {path} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {OWN_TOKEN}\r\nContent-Length: {length}\r\n\r\n")
         .unwrap();
     stream.write_all(body).unwrap();
     stream
@@ -124,7 +124,7 @@ fn unfinished_bodies_keep_out_large_requests_but_no_payment_probe_or_forwarded_b
     let large = |node: &Daemon| send(node.admin, "POST", "/netting/scopes/s/batch", &[], &body).unwrap();
     let payment = pay("small", "external:bank", "wallet:ann", 1).to_string();
     let chunked = format!(
-        "POST /netting/transfers HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n{:x}\r\n{payment}\r\n0\r\n\r\n",
+        "POST /netting/transfers HTTP/1.1\r\nAuthorization: Bearer {OWN_TOKEN}\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n{:x}\r\n{payment}\r\n0\r\n\r\n",
         payment.len()
     );
 
@@ -152,7 +152,7 @@ fn begin_chunked(node: &Daemon, body: &[u8]) -> TcpStream {
     let mut stream = TcpStream::connect(node.admin).unwrap();
     stream.set_read_timeout(Some(PATIENCE)).unwrap();
     let head = "POST /netting/scopes/s/batch HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\nExpect: 100-continue";
-    let head = format!("{head}\r\n\r\n{:x}\r\n", body.len());
+    let head = format!("{head}\r\nAuthorization: Bearer {OWN_TOKEN}\r\n\r\n{:x}\r\n", body.len());
     stream.write_all(&[head.as_bytes(), body].concat()).unwrap();
 
     assert_eq!(status(&mut stream), "100");

@@ -204,6 +204,10 @@ fn a_file_without_its_log_is_not_moved() {
 
     let unreached = format!("postgres://nobody@{}/none", free::<1>()[0]);
     std::fs::remove_file(format!("{}-wal", source.path())).unwrap();
+    source.move_to(&unreached, 1, "with its -wal if it has one");
+
+    // A file that was copied from another machine comes without its position.
+    std::fs::remove_file(format!("{}.position", source.path())).unwrap();
     source.move_to(&unreached, 1, "together with its -wal");
 
     std::fs::write(source.path(), "[cluster]").unwrap();

@@ -9,7 +9,7 @@ use sqlx::Connection as _;
 
 use super::{command, free, pay, start};
 use crate::altered::Backdoor;
-use crate::support::{Backend, Daemon, PATIENCE, eventually, postgres, scratch};
+use crate::support::{Backend, Daemon, OWN_TOKEN, PATIENCE, eventually, postgres, scratch};
 
 fn deposit(key: &str) -> Value {
     pay(key, "external:bank", "wallet:ann", 1)
@@ -23,7 +23,7 @@ fn callers(node: &Daemon, path: &str, count: usize) -> Vec<TcpStream> {
     let call = |n| {
         let body = deposit(&format!("k{n}")).to_string();
         let request = format!(
-            "POST {path} HTTP/1.1\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}",
+            "POST {path} HTTP/1.1\r\nAuthorization: Bearer {OWN_TOKEN}\r\nConnection: close\r\nContent-Length: {}\r\n\r\n{body}",
             body.len()
         );
 

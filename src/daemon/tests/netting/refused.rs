@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::{free, fund, metric, pay, start};
-use crate::support::{Daemon, eventually, scratch, send};
+use crate::support::{Daemon, OWN_TOKEN, eventually, scratch, send};
 
 const MOVEMENTS: &str = "/netting/scopes/s/movements";
 const TRANSFERS: &str = "/netting/transfers";
@@ -249,8 +249,10 @@ fn a_caller_that_hangs_up_loses_nothing() {
     let mut n = 0;
     eventually("some are taken", || {
         let body = pay(&format!("h-{n}"), "wallet:ann", "wallet:bob", 1).to_string();
-        let head =
-            format!("POST {MOVEMENTS} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {}\r\n\r\n", body.len());
+        let head = format!(
+            "POST {MOVEMENTS} HTTP/1.1\r\nAuthorization: Bearer {OWN_TOKEN}\r\nHost: localhost\r\nContent-Length: {}\r\n\r\n",
+            body.len()
+        );
         let mut stream = std::net::TcpStream::connect(addr).unwrap();
         std::io::Write::write_all(&mut stream, (head + &body).as_bytes()).unwrap();
         std::thread::sleep(Duration::from_micros(100 * (n % 20)));

@@ -11,6 +11,7 @@ fn peers_and_callers_get_the_address_of_the_name() {
         ("FIREDRILL_CLUSTER__BIND_ADDR", format!("0.0.0.0:{}", addr.port())),
         ("FIREDRILL_CLUSTER__ADVERTISE_ADDR", format!("localhost:{}", addr.port())),
         ("FIREDRILL_SERVER__BIND_ADDR", "0.0.0.0:0".to_owned()),
+        ("FIREDRILL_SERVER__ALLOW_PLAIN_HTTP", "true".to_owned()),
         ("FIREDRILL_SERVER__READ_TOKENS", "a-token-that-is-long-enough-to-be-one".to_owned()),
     ]);
     let b = Daemon::spawn(command);

@@ -56,10 +56,14 @@ struct Machine {
     is_pinned: bool,
 }
 
+fn is_previous_a_release() -> bool {
+    std::env::var_os("FIREDRILL_TEST_PREVIOUS").is_some()
+}
+
 impl Machine {
     /// One with a clone, in which the previous version was built, and the current one was downloaded to.
     fn new(name: &str, store_url: Option<&str>, is_pinned: bool) -> Self {
-        let is_pinned = is_pinned && std::env::var_os("FIREDRILL_TEST_PREVIOUS").is_none();
+        let is_pinned = is_pinned && !is_previous_a_release();
         let root = scratch(name);
         let ports = [":3000", ":7946"].map(|port| (port, format!(":{}", free_addr().port())));
         let path = format!("{}/usr/local/bin:{}", root.display(), std::env::var("PATH").unwrap());
@@ -96,7 +100,9 @@ impl Machine {
             // Scripts, since a debug binary takes long to copy.
             let file = machine.root.join("clone").join(file);
             // The page says to use the newer binary for the commands that a release lacks.
-            let newer = format!("case $3 in --backup | --verify) exec '{CURRENT}' \"$@\" ;; esac");
+            // It also says to skip `--accept-loss` on a release that has no state folder.
+            let skipped = if binary == CURRENT { "" } else { "--accept-loss) exit ;;" };
+            let newer = format!("case $3 in --backup | --verify) exec '{CURRENT}' \"$@\" ;; {skipped} esac");
             fs::write(
                 &file,
                 format!(
@@ -108,9 +114,10 @@ impl Machine {
         }
         let url = store_url.map(|url| format!("FIREDRILL_STORE__URL={url}\n")).unwrap_or_default();
         let quick = "FIREDRILL_ISSUANCE__BOOT_GRACE_Z=1\nFIREDRILL_ISSUANCE__CHECK_Z=1\n";
+        let home = machine.root.join("home").display().to_string();
         fs::write(
             machine.root.join("etc/firedrill/environment"),
-            format!("{url}{quick}FIREDRILL_STORE__SECRET={SECRET}\n"),
+            format!("{url}{quick}HOME={home}\nFIREDRILL_STORE__SECRET={SECRET}\n"),
         )
         .unwrap();
         machine
@@ -141,7 +148,6 @@ impl Machine {
             let command = self.here(without_comment(&command).0);
             match command.split(' ').collect::<Vec<_>>()[..] {
                 ["useradd", ..] => {}
-                ["as-firedrill", .., "--accept-loss"] if !self.is_pinned => {}
                 ["cd", to] => folder.push(to),
                 ["systemctl", "start", "firedrilld"] | ["systemctl", "enable", "--now", "firedrilld"] => {
                     assert!(self.node.is_none(), "{heading}: the node runs already");
@@ -278,6 +284,9 @@ impl Machine {
         assert_eq!(self.state(), json!(["current", 120]));
         self.shell(migrate, &self.root).unwrap();
         self.follow("Roll back");
+        if is_previous_a_release() {
+            fs::remove_dir_all(self.root.join("home")).unwrap();
+        }
         let (code, said) = ended(self.service());
         assert!(code == 1 && said.contains("later version"), "{said}");
         self.follow(restore);
@@ -317,7 +326,7 @@ async fn a_node_on_postgresql_is_installed_backed_up_upgraded_rolled_back_and_re
 
 #[tier::ci]
 #[tokio::test]
-async fn a_ledger_that_is_not_pinned_is_restored_without_accepting_the_loss() {
+async fn a_ledger_with_the_default_state_folder_is_restored_by_the_same_steps() {
     on_sqlite("operate-handbook-unpinned", false);
     on_postgresql("operate_handbook_unpinned", false).await;
 }

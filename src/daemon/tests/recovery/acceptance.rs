@@ -137,6 +137,10 @@ fn the_position_file_and_the_consent_of_release_0_1_4_keep_their_meaning() {
         fs::write(consented.dir.join("state").join(name), text).unwrap();
     };
 
+    // That release knew no activation, so the migration activates its dump.
+    sql(&consented.url, "DELETE FROM _sqlx_migrations WHERE version >= 10");
+    sql(&consented.url, "DROP TABLE ledger_activation, ledger_site");
+
     write("a.position", 2);
     write("a.accepted", 1);
     serve_once(&consented);
@@ -203,21 +207,16 @@ fn a_loss_that_the_position_file_could_not_record_lasts_through_a_restart_and_ca
 fn a_failover_that_undoes_an_eviction_is_a_loss_and_the_operator_is_told_of_it() {
     const UNDONE: &str = "the eviction of node b is undone";
 
-    for has_state_folders in [true, false] {
-        let server = Server::start("acceptance_eviction");
-        let nodes = Node::pair("acceptance-eviction", &server.url()).map(|node| with_takeover(&node, NEVER));
-        let nodes = if has_state_folders { nodes.map(with_state) } else { nodes };
-        let daemons = nodes.each_ref().map(Node::start);
-        shows(&daemons[0], "nodes", &["a", "b"]);
-        fund(&daemons[0], "wallet:ann", 100);
+    let server = Server::start("acceptance_eviction");
+    let nodes = Node::pair("acceptance-eviction", &server.url()).map(|node| with_takeover(&node, NEVER));
+    let daemons = nodes.each_ref().map(Node::start);
+    shows(&daemons[0], "nodes", &["a", "b"]);
+    fund(&daemons[0], "wallet:ann", 100);
 
-        server.make_standby();
-        assert_eq!(daemons[0].post("/netting/nodes/b/evict").status, 200);
-        server.fail_over();
-        if has_state_folders {
-            has_fault(&daemons[0], "loss_not_accepted");
-            exits(nodes[1].run(&["--accept-loss"]), 0, &["lacks 1 of", UNDONE]);
-        }
-        daemons[0].logs(UNDONE);
-    }
+    server.make_standby();
+    assert_eq!(daemons[0].post("/netting/nodes/b/evict").status, 200);
+    server.fail_over();
+    has_fault(&daemons[0], "loss_not_accepted");
+    exits(nodes[1].run(&["--accept-loss"]), 0, &["lacks 1 of", UNDONE]);
+    daemons[0].logs(UNDONE);
 }

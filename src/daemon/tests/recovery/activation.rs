@@ -3,6 +3,7 @@
 use std::net::TcpListener;
 
 use super::copies::{copy, spend};
+use super::defaults::recreate_container;
 use super::identity::with_state;
 use super::server::Server;
 use super::{Node, balance, block_on, exits, fund, has_fault, says, serves, sql};
@@ -152,7 +153,7 @@ fn a_new_primary_that_lacks_its_synchronous_standby_is_activated_and_readable() 
     server.make_standby();
     server.fail_over();
 
-    daemon.logs("the copy is activated");
+    daemon.logs("the database is activated");
     assert_eq!(balance(&daemon, "wallet:ann"), 100);
     assert_eq!(spend(&daemon, "wallet:bob"), 503);
     daemon.logs("synchronous standby");
@@ -162,13 +163,14 @@ fn a_new_primary_that_lacks_its_synchronous_standby_is_activated_and_readable() 
 
 #[tier::ci]
 #[test]
-fn nodes_without_a_state_folder_need_the_operator_once() {
+fn nodes_that_have_lost_their_state_folders_need_the_operator_once() {
     let url = block_on(postgres("activation_operator"));
     let nodes = Node::pair("activation-operator", &url);
     start_funded(&nodes).into_iter().for_each(Daemon::stop);
     exits(nodes[0].run(&["--accept-loss"]), 0, &["no loss to accept"]);
 
     let moved = copy(&nodes[0], "activation_operator_moved");
+    nodes.iter().for_each(recreate_container);
     let nodes = nodes.map(|node| node.at(&moved));
     let daemons = nodes.each_ref().map(Node::start);
     daemons.iter().for_each(refuses);

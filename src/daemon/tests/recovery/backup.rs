@@ -31,6 +31,7 @@ fn a_backup_of_a_running_node_is_one_private_file_on_which_a_node_starts() {
 
     let latest = format!("sqlite:{}", files[1].display());
     exits(node.run(&["--verify", &latest]), 0, &["note: it lacks"]);
+    exits(node.at(&latest).run(&["--accept-loss"]), 0, &["lacks 1 of"]);
     assert_eq!(balance(&node.at(&latest).start(), "wallet:cy"), 1);
 }
 

@@ -9,7 +9,7 @@ use super::server::Server;
 use super::{Node, block_on, deposit, exits, in_transaction, serves, sql, url_on};
 use crate::failover::patiently;
 use crate::ledger::pay;
-use crate::support::{Backend, Daemon, eventually, postgres};
+use crate::support::{Backend, Daemon, OWN_TOKEN, STATE_HOME, eventually, postgres};
 
 fn started(node: &Node) -> Daemon {
     let daemon = node.start();
@@ -114,7 +114,11 @@ fn health_follows_a_full_disk() {
     let node = Node::netting("commits-full", None);
     let mut command = std::process::Command::new("sh");
     command.args(["-c", "trap '' XFSZ; exec \"$0\" \"$@\"", env!("CARGO_BIN_EXE_firedrilld")]);
-    command.envs(node.env.clone()).env("FIREDRILL_STORE__URL", &node.url).current_dir(&node.dir);
+    command
+        .envs(node.env.clone())
+        .env("FIREDRILL_STORE__URL", &node.url)
+        .env("XDG_STATE_HOME", node.dir.join(STATE_HOME))
+        .current_dir(&node.dir);
     let daemon = Daemon::spawn(command);
     burst(&daemon, "before");
 
@@ -211,7 +215,7 @@ fn the_server_ends_the_transaction_of_a_node_that_freezes_while_it_reads() {
     sql(&url, "ALTER FUNCTION trap SET lock_timeout = 0");
     in_transaction(&url, "BEGIN; SELECT pg_advisory_xact_lock(1)", || {
         let length = transfer.len();
-        write!(caller, "POST /netting/transfers HTTP/1.1\r\nHost: localhost\r\nContent-Length: {length}\r\n\r\n{transfer}").unwrap();
+        write!(caller, "POST /netting/transfers HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {OWN_TOKEN}\r\nContent-Length: {length}\r\n\r\n{transfer}").unwrap();
         eventually("the transfer has locked its accounts", || waits_for("advisory"));
         daemon.signal("STOP");
     });

@@ -4,6 +4,7 @@ use std::process::Command;
 
 use serde_json::json;
 
+use super::defaults::recreate_container;
 use super::identity::with_state;
 use super::server::Server;
 use super::{Node, balance, block_on, exits, fund, has_fault, outcome, says, serves, sql};
@@ -74,6 +75,8 @@ fn money_that_was_spent_after_a_copy_was_made_is_not_spent_again() {
 
     for wrong in [&dump, &empty, &server.serve_copy()] {
         a.stop();
+        // Without their state folders, the nodes have only each other's word.
+        recreate_container(&node_a);
         a = node_a.at(wrong).start();
         assert_eq!(spend(&a, "wallet:bob"), 503);
         has_fault(&a, "ledger_behind");
@@ -81,6 +84,7 @@ fn money_that_was_spent_after_a_copy_was_made_is_not_spent_again() {
         assert_eq!(balance(&b, "wallet:cy"), 100);
 
         b.stop();
+        recreate_container(&node_b);
         b = node_b.at(wrong).start();
         assert_eq!([spend(&a, "wallet:bob"), spend(&b, "wallet:bob")], [503, 503]);
 
@@ -92,14 +96,14 @@ fn money_that_was_spent_after_a_copy_was_made_is_not_spent_again() {
     // The documented restore, which gives the payment up on purpose.
     a.stop();
     b.stop();
-    exits(node_a.at(&dump).run(&["--accept-loss"]), 0, &["is now activated"]);
+    exits(node_b.at(&dump).run(&["--accept-loss"]), 0, &["is now activated"]);
     let [a, b] = [node_a, node_b].map(|node| node.at(&dump).start());
     assert_eq!([spend(&a, "wallet:bob"), spend(&b, "wallet:cy")], [200, 402]);
 }
 
 #[tier::needs(postgres)]
 #[test]
-fn a_database_that_is_replaced_under_a_running_node_is_refused_until_the_node_restarts() {
+fn a_database_that_is_replaced_under_a_running_node_is_refused_until_the_loss_is_accepted() {
     let url = block_on(postgres("copies_in_place"));
     let node = Node::netting("copies-in-place", Some(&url));
     let daemon = node.start();
@@ -109,10 +113,13 @@ fn a_database_that_is_replaced_under_a_running_node_is_refused_until_the_node_re
 
     client(&node, "pg_restore", &["--clean", "--single-transaction", "dump"]);
     assert_eq!(spend(&daemon, "wallet:bob"), 503);
-    has_fault(&daemon, "ledger_behind");
+    has_fault(&daemon, "loss_not_accepted");
     daemon.stop();
 
     let daemon = node.start();
+    has_fault(&daemon, "loss_not_accepted");
+    exits(node.run(&["--accept-loss"]), 0, &["lacks 1 of"]);
+    serves(&daemon);
     assert_eq!(spend(&daemon, "wallet:bob"), 200);
     block_on(postgres("copies_in_place"));
     has_fault(&daemon, "ledger_replaced");
@@ -129,9 +136,16 @@ fn another_sqlite_ledger_in_the_place_of_the_right_one_is_refused() {
     }
 
     std::fs::copy(other.dir.join("node.db"), own.dir.join("node.db")).unwrap();
-    let daemon = own.start();
-    assert_eq!(spend(&daemon, "wallet:bob"), 503);
-    has_fault(&daemon, "ledger_missing");
+    says(&own.refusal(), &["has the ledger", "says that this node used the ledger"]);
+}
+
+#[test]
+fn every_route_says_that_a_refused_store_has_changed_nothing() {
+    let node = Node::netting("copies-refusals", None);
+    let daemon = node.start();
+    fund(&daemon, "wallet:ann", 100);
+    sql(&node.url, "DELETE FROM ledger_writes");
+    has_fault(&daemon, "loss_not_accepted");
 
     let payment = json!(pay("rent", "wallet:ann", "wallet:bob", 1));
     for refusal in [

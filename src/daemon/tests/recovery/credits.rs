@@ -4,7 +4,7 @@ use firedrill_core::issuance::decimal::Decimal;
 use firedrill_core::netting::movement::MINOR_MAX;
 use serde_json::json;
 
-use super::{Node, balance, block_on, fund, has_fault, serves, sql, url_on};
+use super::{Node, balance, block_on, exits, fund, has_fault, serves, sql, url_on};
 use crate::failover::patiently;
 use crate::ledger::pay;
 use crate::support::{Backend, Daemon, eventually, postgres};
@@ -165,4 +165,50 @@ fn credits_to_a_full_account_go_on_in_another_account() {
     eventually("a credit", || balance(&daemon, "wallet:second").as_i64().filter(|minor| *minor > 0));
     serves(&daemon);
     assert_eq!(balance(&daemon, "wallet:treasury"), i64::MAX);
+}
+
+#[tier::ci]
+#[test]
+fn a_second_ledger_is_not_credited_even_while_only_a_node_without_a_ledger_remembers_the_first() {
+    let named = |id: &str| {
+        let node = crediting(Node::netting(&format!("credits-second-{id}"), None));
+        node.with("CLUSTER__NODE_ID", id).with("NETTING__NODES", id)
+    };
+    let joining = |node: Node, peer: &Daemon| node.with("CLUSTER__SEED_PEERS", &peer.cluster.to_string());
+
+    // Node c has only the rows.
+    let node_a = named("a");
+    let credited = credit_rows(&node_a, SILENCE + 1);
+    let a = node_a.start();
+    let node_c = named("c").with("NETTING__ENABLED", "false");
+    let c = joining(node_c.clone(), &a).start();
+    patiently("the rows on c", || (rows(&c) > SILENCE + 1).then_some(()));
+    patiently("the record of c", || has_state(&node_c, "c.credit").then_some(()));
+    a.stop();
+    c.stop();
+
+    let c = node_c.start();
+    let node_b = joining(named("b"), &c);
+    let b = node_b.start();
+    patiently("the rows on b", || (rows(&b) > SILENCE + 1).then_some(()));
+    has_fault(&b, "credited_elsewhere");
+    patiently("the record of b", || has_state(&node_b, "b.credit").then_some(()));
+    b.stop();
+
+    // A node credits at its start, before it hears anybody.
+    let b = node_b.start();
+    has_fault(&b, "credited_elsewhere");
+    b.stop();
+    assert_eq!(sql(&node_b.url, "SELECT account FROM accounts"), [""; 0]);
+
+    exits(node_b.run(&["--accept-loss"]), 0, &["receives all issued currency"]);
+    let b = node_b.start();
+    eventually("the credit", || (treasury(&b, "ZEQ") >= credited).then_some(()));
+    has_fault(&joining(node_a, &b).start(), "credited_elsewhere");
+}
+
+/// Whether a default state folder of the node has this file.
+fn has_state(node: &Node, name: &str) -> bool {
+    let folders = std::fs::read_dir(node.dir.join(crate::support::STATE_HOME).join("firedrill")).unwrap();
+    folders.map(|folder| folder.unwrap().path().join(name)).any(|file| file.exists())
 }

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::process::Command;
 
 use firedrill_core::rng::{Rng, Seed};
 
-use super::{Node, balance, deposit, says, sql};
+use super::{Node, balance, deposit, exits, says, sql};
 use crate::support::{Daemon, scratch};
 
 type Postings = BTreeSet<String>;
@@ -76,22 +77,36 @@ impl Operator {
     /// Starts the node, by the advice of its error if necessary, and checks the ledger.
     fn start(&mut self) -> Daemon {
         let dir = &self.node.dir;
-        let before = Files::read(dir, "node.db");
-        let daemon = Daemon::try_spawn(self.node.command()).unwrap_or_else(|why| {
-            assert!(self.may_have_foreign_log, "{why}");
-            says(&why, &["was not written for this", "move the -wal and -shm files away"]);
-            assert!(Files::read(dir, "node.db") == before, "a refusal changes nothing");
+        let mut is_loss_accepted = false;
+        let daemon = loop {
+            let before = Files::read(dir, "node.db");
+            let why = match Daemon::try_spawn(self.node.command()) {
+                Ok(daemon) => break daemon,
+                Err(why) => why,
+            };
 
-            remove(dir, &["node.db-wal", "node.db-shm"]);
-            self.node.start()
-        });
+            if why.contains("of the transactions") {
+                assert!(!is_loss_accepted, "{why}");
+                exits(self.node.run(&["--accept-loss"]), 0, &["no node refuses it"]);
+                is_loss_accepted = true;
+            } else {
+                assert!(std::mem::take(&mut self.may_have_foreign_log), "{why}");
+                says(&why, &["was not written for this", "move the -wal and -shm files away"]);
+                assert!(Files::read(dir, "node.db") == before, "a refusal changes nothing");
+                remove(dir, &["node.db-wal", "node.db-shm"]);
+            }
+        };
 
         let found = postings(dir);
         assert!(found.is_superset(&self.expected), "lost {:?}", self.expected.difference(&found));
         assert_eq!(balance(&daemon, "wallet:ann"), found.len());
+
+        // A file from before an acceptance counts as a loss of at least one transaction.
+        let lost = self.served.saturating_sub(found.len()) as u64;
+        assert!(lost == 0 || is_loss_accepted, "{lost} lost transactions were not refused");
         assert_eq!(
             daemon.metric("firedrill_store_lost_transactions_total"),
-            self.served.saturating_sub(found.len()) as u64
+            lost.max(is_loss_accepted.into())
         );
         self.served = found.len();
         daemon
@@ -117,14 +132,14 @@ impl Operator {
 
     /// Starts the node while its ledger is away. Without any evidence, it creates a placeholder.
     fn start_without_ledger(&mut self) {
-        const FILES: [&str; 4] = ["node.db", "node.db-wal", "node.db.position", "node.db.had-money"];
+        const FILES: [&str; 3] = ["node.db", "node.db-wal", "node.db.position"];
         let dir = self.node.dir.clone();
-        let notes: Vec<_> = FILES[2..].iter().map(|name| (name, fs::read(dir.join(name)))).collect();
+        let position = fs::read(dir.join(FILES[2])).unwrap();
 
-        let away = &FILES[..=self.pick(FILES.len())];
-        remove(&dir, away);
-        if away == FILES {
-            let placeholder = self.node.start();
+        let away = self.pick(FILES.len() + 1) + 1;
+        remove(&dir, &FILES[..away.min(FILES.len())]);
+        if away > FILES.len() {
+            let placeholder = Daemon::spawn(self.command_without_state());
             assert_eq!(deposit(&placeholder, "stray", "wallet:bob"), 200);
             self.end(placeholder);
         } else {
@@ -132,9 +147,13 @@ impl Operator {
             assert!(!dir.join("node.db").exists());
         }
 
-        for (name, content) in notes {
-            fs::write(dir.join(name), content.unwrap()).unwrap();
-        }
+        fs::write(dir.join(FILES[2]), position).unwrap();
+    }
+
+    fn command_without_state(&self) -> Command {
+        let mut command = self.node.command();
+        command.env("XDG_STATE_HOME", scratch("files-other-state"));
+        command
     }
 
     /// Puts the latest copy or an older one in place, with or without its log.
@@ -290,6 +309,7 @@ fn a_running_node_leaves_an_older_copy_of_its_file_and_log_intact() {
     assert_eq!(deposit(&daemon, "refused", "wallet:ann"), 503);
     daemon.stop();
 
+    exits(node.run(&["--accept-loss"]), 0, &["lacks 1 of"]);
     assert_eq!(node.start().metric("firedrill_store_lost_transactions_total"), 1);
     assert_eq!(postings(&node.dir), ["tx_kept".to_owned()].into());
 }

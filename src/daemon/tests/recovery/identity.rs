@@ -1,8 +1,9 @@
-//! `store.ledger_id`, `store.state_folder`, and what a node remembers of its ledger without them.
+//! `store.ledger_id`, `store.state_folder`, and the copy of the position in the archive's folder.
 
 use std::fs;
 
 use super::copies::{copy, spend};
+use super::defaults::recreate_container;
 use super::server::Server;
 use super::{Node, balance, block_on, fund, has_fault, says, serves, sql, url_on};
 use crate::support::{Backend, Daemon, postgres};
@@ -93,7 +94,6 @@ fn a_state_folder_that_cannot_protect_the_ledger_is_reported() {
     let node = with_state(node);
     assert_eq!(spend(&node.at("sqlite:typo.db").start(), "wallet:bob"), 402);
     let daemon = node.start();
-    daemon.logs("has no position of this node");
     fund(&daemon, "wallet:ann", 100);
 
     fs::rename(node.dir.join("state"), node.dir.join("away")).unwrap();
@@ -164,7 +164,7 @@ fn nodes_with_state_folders_leave_a_lossy_standby_untouched_until_the_loss_is_ac
 
 #[tier::needs(postgres)]
 #[test]
-fn a_node_with_an_archive_folder_reports_a_restored_dump_once_and_serves_it() {
+fn the_archive_folder_keeps_the_position_for_a_recreated_container() {
     let url = block_on(postgres("identity_archive"));
     let node = Node::netting("identity-archive", Some(&url))
         .with("NETTING__ARCHIVE__AFTER_DAYS", "1")
@@ -174,6 +174,10 @@ fn a_node_with_an_archive_folder_reports_a_restored_dump_once_and_serves_it() {
     let restored = node.at(&copy(&node, "identity_archive_restored"));
     assert_eq!(spend(&daemon, "wallet:bob"), 200);
     daemon.stop();
+
+    recreate_container(&node);
+    has_fault(&restored.start(), "loss_not_accepted");
+    says(&restored.run(&["--accept-loss"]).1, &["lacks 1 of"]);
 
     for lost in [1, 0] {
         let daemon = restored.start();

@@ -9,6 +9,7 @@ mod backup;
 mod commits;
 mod copies;
 mod credits;
+mod defaults;
 mod files;
 mod identity;
 mod locks;
@@ -32,7 +33,7 @@ use sqlx::{AssertSqlSafe, Connection as _};
 
 use crate::failover::patiently;
 use crate::ledger::pay;
-use crate::support::{Backend, Daemon, cluster_env, free_addr, postgres, run, scratch};
+use crate::support::{Backend, Daemon, cluster_env, firedrilld_in, free_addr, postgres, run, scratch};
 
 /// The configuration of a node, and its folder, which stays between starts.
 #[derive(Clone)]
@@ -40,6 +41,8 @@ pub(crate) struct Node {
     pub(crate) dir: PathBuf,
     pub(crate) url: String,
     env: Vec<(String, String)>,
+    /// Whether the URL is in `firedrill.toml` instead of the environment.
+    is_url_in_file: bool,
 }
 
 impl Node {
@@ -48,7 +51,9 @@ impl Node {
         let dir = scratch(test);
         let url = url.map_or_else(|| format!("sqlite:{}", dir.join("node.db").display()), str::to_owned);
         let env = cluster_env("a", &[]).into_iter().map(|(key, value)| (key.to_owned(), value)).collect();
-        Self { dir, url, env }.with("NETTING__ENABLED", "true").with("NETTING__NODES", "a")
+        Self { dir, url, env, is_url_in_file: false }
+            .with("NETTING__ENABLED", "true")
+            .with("NETTING__NODES", "a")
     }
 
     /// The same, which also issues.
@@ -94,12 +99,14 @@ impl Node {
     }
 
     fn command(&self) -> Command {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_firedrilld"));
-        command
-            .env_clear()
-            .current_dir(&self.dir)
-            .envs(self.env.clone())
-            .env("FIREDRILL_STORE__URL", &self.url);
+        let mut command = firedrilld_in(&self.dir);
+        command.envs(self.env.clone());
+
+        if self.is_url_in_file {
+            std::fs::write(self.dir.join("firedrill.toml"), format!("store.url = '{}'", self.url)).unwrap();
+        } else {
+            command.env("FIREDRILL_STORE__URL", &self.url);
+        }
         command
     }
 

@@ -2,10 +2,9 @@
 
 use std::fs;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
-use super::{Node, balance, block_on, fund, says, sql, url_on};
-use crate::ledger::pay;
+use super::{Node, block_on, exits, fund, says, sql, url_on};
 use crate::support::{Backend, Daemon, eventually, postgres};
 
 fn health(node: &Daemon) -> Value {
@@ -72,50 +71,6 @@ fn a_database_that_is_away_takes_only_netting_out_of_service() {
     becomes_ready(&daemon);
 }
 
-#[tier::ci]
-#[test]
-fn a_new_file_in_the_place_of_one_with_money_is_reported_until_that_is_back_or_given_up() {
-    let node = Node::netting("readiness-moved", None);
-    let (file, away) = (node.dir.join("node.db"), node.dir.join("away.db"));
-    let daemon = node.start();
-    daemon.logs("the ledger is empty");
-    becomes_ready(&daemon);
-    fund(&daemon, "wallet:ann", 100);
-    daemon.stop();
-
-    fs::rename(&file, &away).unwrap();
-    says(&node.refusal(), &["has no ledger", "node.db.had-money says that it had money"]);
-    assert!(!file.exists());
-
-    node.at("sqlite:empty.db").start().stop();
-    fs::copy(node.dir.join("empty.db"), &file).unwrap();
-    // It stays the wrong one after a restart.
-    for minor in [1, 2] {
-        let daemon = node.start();
-        becomes_unready(&daemon, "not the ledger that had the money");
-        daemon.logs("node.db.had-money says that it had money");
-        assert_eq!(daemon.metric("firedrill_netting_ledger_missing"), 1);
-        for payer in ["external:bank", "wallet:ann"] {
-            let transfer = json!(pay(payer, payer, "wallet:bob", minor));
-            assert_eq!(daemon.post_json("/netting/transfers", &transfer).status, 503);
-            assert_eq!(daemon.post_json("/netting/scopes/s/movements", &transfer).status, 503);
-        }
-        assert_eq!(daemon.get("/netting/balances").status, 503);
-        daemon.stop();
-    }
-    fs::copy(&away, &file).unwrap();
-    let daemon = node.start();
-    becomes_ready(&daemon);
-    assert_eq!(balance(&daemon, "wallet:ann"), 100);
-    daemon.stop();
-
-    fs::copy(node.dir.join("empty.db"), &file).unwrap();
-    let daemon = node.start();
-    becomes_unready(&daemon, "not the ledger that had the money");
-    fs::remove_file(node.dir.join("node.db.had-money")).unwrap();
-    becomes_ready(&daemon);
-}
-
 #[tier::each_store]
 #[test]
 fn a_ledger_that_is_emptied_under_a_running_node_is_reported(backend: Backend) {
@@ -141,8 +96,13 @@ fn archive_files_of_this_node_show_that_an_empty_ledger_is_the_wrong_one(backend
     says(&node.refusal(), &["has no ledger", "netting.archive.folder has files of this node"]);
 
     node.clone().with("NETTING__ARCHIVE__FOLDER", "elsewhere").start().stop();
-    let daemon = node.start();
-    becomes_unready(&daemon, "not the ledger that had the money");
-    fs::remove_file(node.dir.join("ledger-a-17.jsonl.gz")).unwrap();
-    becomes_ready(&daemon);
+    says(&node.refusal(), &["has the empty ledger", "netting.archive.folder has files of this node"]);
+
+    // The other file is that of node a-1.
+    fs::rename(node.dir.join("ledger-a-17.jsonl.gz"), node.dir.join("away")).unwrap();
+    node.start().stop();
+
+    fs::rename(node.dir.join("away"), node.dir.join("ledger-a-17.jsonl.gz")).unwrap();
+    exits(node.run(&["--accept-loss"]), 0, &["is given up"]);
+    becomes_ready(&node.start());
 }

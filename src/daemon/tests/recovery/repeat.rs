@@ -121,6 +121,7 @@ fn recovers_from_every_backup(test: &str, payments: &[Payment]) {
     original.stop();
 
     for (url, is_swept) in backups {
+        assert_eq!(config.at(&url).run(&["--accept-loss"]).0, 0);
         let restored = config.at(&url).start();
         serves(&restored);
 

@@ -9,7 +9,7 @@ use firedrill_runtime::Store as _;
 use serde_json::{Value, json};
 
 use super::server::Server;
-use super::{Node, balance, block_on, fund, serves, sql};
+use super::{Node, balance, block_on, exits, fund, has_fault, serves, sql};
 use crate::failover::patiently;
 use crate::ledger::pay;
 use crate::support::Daemon;
@@ -100,7 +100,8 @@ fn a_lost_promise_is_rewritten_before_the_next_write() {
 fn a_follower_resumes_where_the_histories_part_whichever_node_settles_first() {
     for is_promoted in [true, false] {
         let server = Server::start("standby_follower");
-        let [a, b] = Node::pair("standby-follower", &server.url()).map(|node| node.start());
+        let nodes = Node::pair("standby-follower", &server.url());
+        let [a, b] = nodes.each_ref().map(Node::start);
         let kept = settle(&a, "kept");
         if is_promoted {
             server.make_standby();
@@ -113,6 +114,8 @@ fn a_follower_resumes_where_the_histories_part_whichever_node_settles_first() {
         let seen = follow(&a, "0");
 
         server.fail_over();
+        has_fault(&a, "loss_not_accepted");
+        exits(nodes[0].run(&["--accept-loss"]), 0, &["no node refuses it"]);
         let new = [settle(&b, "new"), settle(&b, "newer"), settle(&a, "newest")];
         let refusal = follow(&a, seen["cursor"].as_str().unwrap());
         assert_eq!(refusal["code"], "HISTORY.CHANGED");
@@ -128,12 +131,15 @@ fn a_follower_resumes_where_the_histories_part_whichever_node_settles_first() {
 #[test]
 fn lost_transfers_are_counted_and_can_be_repeated() {
     let server = Server::start("standby_transfers");
-    let daemon = Node::netting("standby-transfers", Some(&server.url())).start();
+    let node = Node::netting("standby-transfers", Some(&server.url()));
+    let daemon = node.start();
     server.make_standby();
     fund(&daemon, "wallet:ann", 100);
     fund(&daemon, "wallet:ann", 20);
 
     server.fail_over();
+    has_fault(&daemon, "loss_not_accepted");
+    exits(node.run(&["--accept-loss"]), 0, &["lacks 2 of"]);
     daemon.logs("callers have to repeat their latest calls");
     fund(&daemon, "wallet:ann", 100);
     assert_eq!(balance(&daemon, "wallet:ann"), 100);

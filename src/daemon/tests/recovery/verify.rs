@@ -48,7 +48,7 @@ fn a_file_is_read_with_its_log_and_nothing_is_changed() {
 
     let old_log = fs::read(&log).unwrap();
     fs::remove_file(&log).unwrap();
-    exits(verify(&node), 1, &["error: it lacks", "its ledger is empty"]);
+    exits(verify(&node), 1, &["error: it lacks"]);
 
     fs::write(&log, &old_log).unwrap();
     node.start().stop();
@@ -168,7 +168,7 @@ fn another_ledger_fails_even_if_none_is_pinned() {
     filled(&ours).stop();
     filled(&other).stop();
 
-    exits(ours.run(&["--verify", &other.url]), 1, &["names another ledger"]);
+    exits(ours.run(&["--verify", &other.url]), 1, &["says that this node used the ledger"]);
 }
 
 #[tier::each_store]

@@ -141,7 +141,7 @@ fn answers_that_differ(test: &str, store: &Path, url: &str) -> Vec<String> {
     for line in fs::read_to_string(store.join("exchanges.jsonl")).unwrap().lines() {
         let Exchange { same, method, path, body, status, mut answer } = serde_json::from_str(line).unwrap();
         let body = body.map(|body| body.to_string()).unwrap_or_default();
-        let now = support::send(node.admin, &method, &path, &[], body.as_bytes()).unwrap();
+        let now = node.send(&method, &path, body.as_bytes());
         let at = format!("{release} on {}: {method} {path} {body}", name(store));
         if now.status != status {
             found.push(format!("{at} was {status}, and is {} {}", now.status, now.body));

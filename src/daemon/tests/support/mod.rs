@@ -4,7 +4,7 @@
 
 use std::io::{BufRead as _, BufReader, ErrorKind, Read as _, Write as _};
 use std::net::{SocketAddr, TcpListener, TcpStream};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use std::sync::atomic::{AtomicU16, Ordering};
 use std::sync::{Arc, Mutex};
@@ -19,7 +19,11 @@ pub(crate) const PATIENCE: Duration = Duration::from_secs(15);
 pub(crate) const PUSH: Duration = Duration::from_millis(50);
 /// S of [`cluster_env`].
 pub(crate) const SUSPICION: Duration = Duration::from_millis(250);
+/// The folder that stands for `~/.local/state` in the directory of a test.
+pub(crate) const STATE_HOME: &str = "state-home";
 pub(crate) const SECRET: &str = "never-to-be-seen-in-any-log";
+/// The token of a node with [`SECRET`] that has none configured: HMAC-SHA-256 of `firedrill admin token`, computed with Python.
+pub(crate) const OWN_TOKEN: &str = "87dcd6ae741951f360a523dcd7f8d4d2b2b216337fb4b995a5691a27b8e19177";
 
 #[expect(clippy::disallowed_methods, reason = "a test of real processes measures real time")]
 pub(crate) fn now() -> Instant {
@@ -40,8 +44,13 @@ pub(crate) fn eventually<T>(what: &str, mut found: impl FnMut() -> Option<T>) ->
 
 /// `firedrilld` in an empty directory of its own, with none of this process's environment.
 pub(crate) fn firedrilld(name: &str) -> Command {
+    firedrilld_in(&scratch(name))
+}
+
+/// `firedrilld` in this directory, which also has its default state folders, with none of this process's environment.
+pub(crate) fn firedrilld_in(dir: &Path) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_firedrilld"));
-    command.env_clear().current_dir(scratch(name)).stdin(Stdio::null());
+    command.env_clear().env("XDG_STATE_HOME", dir.join(STATE_HOME)).current_dir(dir).stdin(Stdio::null());
     command
 }
 
@@ -77,6 +86,8 @@ pub(crate) struct Daemon {
     pub(crate) cluster: SocketAddr,
     pub(crate) admin: SocketAddr,
     log: Arc<Mutex<Vec<String>>>,
+    /// From the file that its log names, if it has a token of its own.
+    token: Option<String>,
 }
 
 impl Daemon {
@@ -117,7 +128,15 @@ impl Daemon {
         })?;
         let addr = |key: &str| listening[key].as_str().unwrap().parse().unwrap();
         let (cluster, admin) = (addr("cluster_addr"), addr("admin_addr"));
-        Ok(Self { child, cluster, admin, log })
+
+        let token_file = |line: &String| {
+            Some(serde_json::from_str::<Value>(line).ok()?["fields"]["token_file"].as_str()?.to_owned())
+        };
+        let token_file = log.lock().unwrap().iter().find_map(token_file);
+        let in_directory = |file| command.get_current_dir().unwrap_or(Path::new(".")).join(file);
+        let token =
+            token_file.map(|file| std::fs::read_to_string(in_directory(file)).unwrap().trim_end().to_owned());
+        Ok(Self { child, cluster, admin, log, token })
     }
 
     pub(crate) fn get(&self, path: &str) -> Answer {
@@ -125,12 +144,19 @@ impl Daemon {
     }
 
     pub(crate) fn post(&self, path: &str) -> Answer {
-        request(self.admin, "POST", path)
+        self.send("POST", path, b"")
     }
 
     /// A request with a JSON body.
     pub(crate) fn post_json(&self, path: &str, body: &Value) -> Answer {
-        send(self.admin, "POST", path, &[], body.to_string().as_bytes()).unwrap()
+        self.send("POST", path, body.to_string().as_bytes())
+    }
+
+    /// A request with the node's own token, if it has one.
+    pub(crate) fn send(&self, method: &str, path: &str, body: &[u8]) -> Answer {
+        let bearer = self.token.as_ref().map(|token| format!("Bearer {token}"));
+        let header = bearer.as_ref().map(|bearer| ("Authorization", bearer.as_bytes()));
+        send(self.admin, method, path, header.as_slice(), body).unwrap()
     }
 
     /// The ids in its view, itself first.
@@ -203,7 +229,7 @@ pub(crate) enum Backend {
 
 /// Takes a lock across threads and processes, and holds it until the file is dropped.
 pub(crate) fn lock(name: &str) -> std::fs::File {
-    let path = std::path::Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}.lock"));
+    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("{name}.lock"));
     let file = std::fs::File::create(path).unwrap();
     file.lock().unwrap();
     file
@@ -269,6 +295,11 @@ impl Answer {
     }
 }
 
+/// The header line with which a POST moves money on a node that has no token configured. Any other node rejects it.
+pub(crate) fn own_authorization(method: &str) -> String {
+    if method == "POST" { format!("Authorization: Bearer {OWN_TOKEN}\r\n") } else { String::new() }
+}
+
 pub(crate) fn request(addr: SocketAddr, method: &str, path: &str) -> Answer {
     let mut begun = Begun::new(addr, method, path);
     begun.finish()
@@ -289,6 +320,9 @@ pub(crate) fn send(
         body.len()
     )
     .into_bytes();
+    if !headers.iter().any(|(name, _)| name.eq_ignore_ascii_case("authorization")) {
+        bytes.extend_from_slice(own_authorization(method).as_bytes());
+    }
     for (name, value) in headers {
         bytes.extend_from_slice(format!("{name}: ").as_bytes());
         bytes.extend_from_slice(value);
@@ -343,6 +377,7 @@ impl Begun {
         let mut stream = TcpStream::connect(addr).unwrap();
         stream.set_read_timeout(Some(PATIENCE)).unwrap();
         write!(stream, "{method} {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n").unwrap();
+        stream.write_all(own_authorization(method).as_bytes()).unwrap();
         Self(stream)
     }
 

@@ -22,8 +22,8 @@ const DEPOSIT: &str = r#"{"key": "k", "legs": [
 
 /// A node with its own ledger, which shows where a movement went. It has TLS if its folder has a certificate.
 fn command(name: &str, folder: &Path) -> Command {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_firedrilld"));
-    command.env_clear().current_dir(folder).envs(cluster_env(name, &[])).envs([
+    let mut command = crate::support::firedrilld_in(folder);
+    command.envs(cluster_env(name, &[])).envs([
         ("FIREDRILL_CLUSTER__SUSPICION_TIMEOUT_MS", "20000"),
         ("FIREDRILL_SERVER__WRITE_TOKENS", WRITE),
         ("FIREDRILL_SERVER__PAYMENT_TOKENS", PAYMENT),

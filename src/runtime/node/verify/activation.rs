@@ -3,7 +3,10 @@
 //! A ledger records the site at which it was activated. A dump or a promoted replica carries that record to another site, and takes
 //! no payments until the record names the new one.
 //!
-//! Invariant: a node that has started on a copy never activates it alone, unless it is the ledger's only member.
+//! A snapshot of the server's disk has the same site. The server recovers from it as from a crash, so a recovered database needs an
+//! activation too, which any node can give that still reaches it at the same address.
+//!
+//! Invariant: a node that has started on a copy activates it only together with a majority of the members that served the original.
 //!
 //! Absent: timers and gossip. Nodes vote in the copy itself, so a node that hears nobody gains nothing by waiting.
 //!
@@ -26,6 +29,18 @@ pub struct Activation {
     pub site: Site,
     /// The nodes that have served it, and those that they listed. A node that stops remains a member.
     pub members: BTreeSet<NodeId>,
+}
+
+/// How a database is related to the one that was activated last.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Provenance {
+    /// It is that database.
+    #[default]
+    Activated,
+    /// It has the same site, but its server has gone through crash recovery. It is that database, or a snapshot of it.
+    Recovered,
+    /// It has another site.
+    Copy,
 }
 
 /// A node's vote to activate a copy. It counts only while the node stays connected to that copy.
@@ -55,21 +70,20 @@ pub(super) struct Voter<'a> {
     pub(super) served: Option<&'a Activation>,
     /// Whether this process has served the primary of which the copy is a physical replica. Its URL cannot have changed since.
     pub(super) has_served_primary: bool,
-    /// Whether its configuration has no seeds, and lists no other node.
-    pub(super) is_alone: bool,
+    /// Whether the database was recovered, and this node last served it at the same address. A snapshot beside the original has another.
+    pub(super) is_recovered_in_place: bool,
 }
 
 impl Voter<'_> {
     /// The nodes of which a majority has to vote for the copy with this record. None if this node has no vote.
     pub(super) fn electorate(&self, copy: &Activation) -> Option<BTreeSet<NodeId>> {
+        if self.has_served_primary || self.is_recovered_in_place {
+            return Some([self.node.clone()].into());
+        }
+
         // An old copy lacks the nodes that joined later, and those may still be serving the original.
         let mut members = copy.members.clone();
         members.extend(self.served.iter().flat_map(|served| served.members.iter().cloned()));
-
-        let is_only_member = self.is_alone && members.iter().all(|member| member == self.node);
-        if self.has_served_primary || is_only_member {
-            return Some([self.node.clone()].into());
-        }
 
         // A test cluster on last night's dump has the same node ids, but has never served the original.
         let has_served_original = self.served.is_some_and(|served| served.site == copy.site);
@@ -92,7 +106,7 @@ mod tests {
 
     /// A node that has restarted, and has peers.
     fn restarted<'a>(node: &'a NodeId, served: Option<&'a Activation>) -> Voter<'a> {
-        Voter { node, served, has_served_primary: false, is_alone: false }
+        Voter { node, served, has_served_primary: false, is_recovered_in_place: false }
     }
 
     #[test]
@@ -109,21 +123,20 @@ mod tests {
     fn members_that_joined_after_the_copy_was_made_count_too() {
         let a = NodeId::new("a").unwrap();
         let served = record(1, "abc");
-        let voter = Voter { is_alone: true, ..restarted(&a, Some(&served)) };
+        let voter = restarted(&a, Some(&served));
 
         assert_eq!(voter.electorate(&record(1, "a")), Some(nodes("abc")));
     }
 
     #[test]
-    fn only_a_witness_of_the_failover_and_a_lone_node_decide_alone() {
+    fn only_a_witness_of_the_failover_or_a_crash_decides_without_evidence() {
         let a = NodeId::new("a").unwrap();
         let witness = Voter { has_served_primary: true, ..restarted(&a, None) };
         assert_eq!(witness.electorate(&record(1, "abc")), Some(nodes("a")));
 
-        let alone = Voter { is_alone: true, ..restarted(&a, None) };
-        assert_eq!(alone.electorate(&record(1, "a")), Some(nodes("a")));
-        assert_eq!(alone.electorate(&record(1, "ab")), None);
-        assert_eq!(alone.electorate(&record(1, "b")), None);
+        let neighbour = Voter { is_recovered_in_place: true, ..restarted(&a, None) };
+        assert_eq!(neighbour.electorate(&record(1, "abc")), Some(nodes("a")));
+
         assert_eq!(restarted(&a, None).electorate(&record(1, "a")), None);
     }
 

@@ -15,6 +15,7 @@ use tokio::time::Instant;
 use tracing::{error, info};
 
 use super::fault::Fault;
+use super::recipient::Choice;
 use super::settings::capacity;
 use super::status::StoreStatus;
 use crate::ClusterHandle;
@@ -26,6 +27,7 @@ const PAUSE: Duration = Duration::from_secs(3);
 
 pub(super) async fn watch(
     credit: CreditConfig,
+    choice: Option<Arc<Choice>>,
     ledger: Arc<dyn LedgerBackend>,
     cluster: ClusterHandle,
     status: Arc<StoreStatus>,
@@ -48,6 +50,8 @@ pub(super) async fn watch(
 
         let fault = if credited.is_none() || supply > capacity(credit.places) {
             Some(Fault::CurrencyExhausted)
+        } else if choice.as_ref().is_some_and(|choice| choice.has_rival()) {
+            Some(Fault::CreditedElsewhere)
         } else if is_issuer_gone(&cluster, &nodes) {
             Some(Fault::IssuerGone)
         } else if is_ahead && has_stopped {

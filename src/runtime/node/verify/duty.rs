@@ -17,7 +17,7 @@ use crate::watched::Watched;
 pub(super) enum Duty {
     /// The store is a copy that this node would serve.
     Vote(Ballot),
-    /// The ledger that this node serves does not have these nodes as members yet.
+    /// The ledger that this node serves does not have these nodes as members yet, or has another address for this node.
     Enrol(BTreeSet<NodeId>),
 }
 
@@ -74,11 +74,11 @@ async fn carry_out(duty: Option<Duty>, ledger: &dyn LedgerBackend) {
             let mut is_reported = false;
             while let Err(why) = ledger.vote(&ballot).await {
                 if !std::mem::replace(&mut is_reported, true) {
-                    warn!(%why, "the copy could not be activated: trying again");
+                    warn!(%why, "the database could not be activated: trying again");
                 }
                 sleep(PAUSE).await;
             }
-            info!("the copy is activated: no node may use the former database any more");
+            info!("the database is activated: no node may use another copy of it any more");
         }
     }
 }

@@ -11,6 +11,7 @@ pub(crate) enum Fault {
     LossNotAccepted,
     NotActivated,
     PeersDiffer,
+    CreditedElsewhere,
     IssuerGone,
     CreditsAhead,
     CurrencyExhausted,
@@ -20,7 +21,7 @@ pub(crate) enum Fault {
 }
 
 impl Fault {
-    pub(crate) const ALL: [Self; 14] = [
+    pub(crate) const ALL: [Self; 15] = [
         Self::LedgerMissing,
         Self::LedgerReplaced,
         Self::LedgerBehind,
@@ -29,6 +30,7 @@ impl Fault {
         Self::LossNotAccepted,
         Self::NotActivated,
         Self::PeersDiffer,
+        Self::CreditedElsewhere,
         Self::IssuerGone,
         Self::CreditsAhead,
         Self::CurrencyExhausted,
@@ -51,6 +53,7 @@ impl Fault {
             Self::LossNotAccepted => "loss_not_accepted",
             Self::NotActivated => "not_activated",
             Self::PeersDiffer => "peers_differ",
+            Self::CreditedElsewhere => "credited_elsewhere",
             Self::IssuerGone => "issuer_gone",
             Self::CreditsAhead => "credits_ahead",
             Self::CurrencyExhausted => "currency_exhausted",
@@ -64,12 +67,13 @@ impl Fault {
     pub(crate) const fn message(self) -> &'static str {
         match self {
             Self::LedgerMissing => {
-                "this is not the ledger that had the money: stop the node, and put the ledger back or correct [store] url. The \
-                 log says how to go on with this one instead"
+                "this is not the ledger that had the money, or its accounts were deleted: stop the node, and put the ledger back or \
+                 correct [store] url"
             }
             Self::LedgerReplaced => {
                 "the database no longer holds the ledger that this node opened: wait for a restore to end, or let [store] url \
-                 lead to the right database again. To go on with this one, stop every node, then start them"
+                 lead to the right database again. To go on with this one, stop every node, run `firedrilld --accept-loss` for each, then \
+                 start them"
             }
             Self::LedgerBehind => {
                 "the database lacks transactions that the cluster has committed, so it is an outdated copy or another ledger: \
@@ -85,7 +89,7 @@ impl Fault {
                  stop the other node. Each file may have payments that the other lacks, which callers then have to repeat"
             }
             Self::LossNotAccepted => {
-                "the database lacks transactions that this node or a peer has seen, and store.state_folder is set: let [store] url lead to the \
+                "the database lacks transactions that this node or a peer has seen: let [store] url lead to the \
                  original again. Only if no node uses another database any more, give those transactions up: run `firedrilld \
                  --accept-loss` once, with this node's configuration"
             }
@@ -100,9 +104,14 @@ impl Fault {
             }
             Self::NotActivated => {
                 "the database is a copy of the ledger or a promoted standby, and other nodes may still use the original: if this is a \
-                 mistake, correct [store] url. During a move, this ends when most nodes in the table ledger_members have followed, \
-                 if they have state folders. Otherwise make sure that no node uses the original, and run `firedrilld --accept-loss` \
+                 mistake, correct [store] url. During a move, this ends when most nodes in the table ledger_members have followed. \
+                 Otherwise make sure that no node uses the original, and run `firedrilld --accept-loss` \
                  once to activate this database"
+            }
+            Self::CreditedElsewhere => {
+                "another ledger of this cluster receives the issued currency, which must not be credited twice: correct [store] url, \
+                 or remove [netting.credit] from the nodes of the wrong ledger. Only if that other ledger is lost for good, stop this \
+                 node, and run `firedrilld --accept-loss`, after which this ledger receives the whole supply"
             }
             Self::IssuerGone => {
                 "credits have stopped, because the holder in /lease was renamed or removed, and a node does not take over alone: \

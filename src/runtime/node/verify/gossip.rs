@@ -44,20 +44,10 @@ impl Exchange {
         Self { expected, form: fitting.unwrap_or_default(), ..Self::default() }
     }
 
-    /// Whether other nodes can join without a change of this node's list.
-    pub(super) const fn has_takeover(&self) -> bool {
-        !self.expected.is_empty()
-    }
-
-    /// The members that net together with this node, or have a copy of its `ledger`.
+    /// The members that have a ledger in a PostgreSQL. A cluster has one ledger, so it does not matter whether this node lists them.
     ///
     /// The view is incomplete without the listed nodes, and without the `awaited` ones.
-    pub(super) fn peers(
-        &mut self,
-        cluster: &ClusterHandle,
-        ledger: u64,
-        awaited: Option<&BTreeSet<NodeId>>,
-    ) -> Peers {
+    pub(super) fn peers(&mut self, cluster: &ClusterHandle, awaited: Option<&BTreeSet<NodeId>>) -> Peers {
         let mut listed = cluster.netting(|netting| netting.placement().nodes().to_vec()).unwrap_or_default();
         listed.extend_from_slice(&self.expected);
         let members = cluster.members();
@@ -70,9 +60,7 @@ impl Exchange {
 
         let mut peers = Peers { is_incomplete, may_dial_back, listed, ..Peers::default() };
         for member in members.into_iter().filter(|member| member.id != *cluster.node_id()) {
-            if let Some(claim) = claim_in(&member.facts)
-                && (peers.listed.contains(&member.id) || claim.store.ledger == ledger)
-            {
+            if let Some(claim) = claim_in(&member.facts) {
                 peers.claims.insert(member.id, claim);
             }
         }

@@ -4,8 +4,8 @@
 //! uses it only if no peer has announced another, or if a peer serves there already. A store that never held money does not count
 //! against a funded one: its node has to give way.
 //!
-//! A dump or a promoted replica also has to be [activated](super::activation), which needs no gossip. The claims matter for the stores
-//! that look like an original: another ledger, a snapshot of the disk, and a database that its nodes have left.
+//! A dump, a snapshot or a promoted replica also has to be [activated](super::activation), which needs no gossip. The claims matter for the stores
+//! that look like an original: another ledger, a copy of a stopped server, and a database that its nodes have left.
 //!
 //! Absent: I/O and clocks.
 //!
@@ -290,7 +290,7 @@ impl Judge {
             return self.begin_serving(now, store, is_copy, peers);
         }
 
-        // After a failover there is no original to go back to, so a loss is reported instead of refused.
+        // After a failover there is no original to go back to, so a loss is left to the operator's acceptance.
         let is_failover = self.served.is_some_and(|served| served.lineage == store.lineage);
         let original = self.reports.values().find(|report| self.outdates(report, store)).copied();
         if !is_failover && (lacks_writes || original.is_some()) {

@@ -12,8 +12,8 @@ use firedrill_core::id::NodeId;
 use tokio::time::Instant;
 use tracing::{error, info, warn};
 
-use self::losses::LossPolicy;
-use super::activation::{Ballot, Voter};
+use self::losses::Loss;
+use super::activation::{Ballot, Provenance, Voter};
 use super::claim::{Claim, Stance, Store};
 use super::duty::{Duties, Duty};
 use super::fault::Fault;
@@ -21,6 +21,7 @@ use super::file_claim;
 use super::gate::Access;
 use super::gossip::{Exchange, is_claimed};
 use super::judge::{Judge, Peers, Reading, Verdict};
+use super::recipient::Choice;
 use super::seeds::Seeds;
 use super::status::StoreStatus;
 use super::{PAUSE, SILENCE};
@@ -38,8 +39,7 @@ pub(super) struct LedgerCheck {
     ledger: Arc<dyn LedgerBackend>,
     cluster: ClusterHandle,
     status: Arc<StoreStatus>,
-    /// Whether the configuration has no seeds, and lists no other node.
-    is_alone: bool,
+    choice: Option<Arc<Choice>>,
     duties: Duties,
     /// Locked during an examination, so that their results arrive in order.
     examining: tokio::sync::Mutex<()>,
@@ -54,10 +54,10 @@ struct State {
     seeds: Option<Seeds>,
     /// The result of the last examination that was answered, and its time.
     examined: Option<(Result<StoreState, Fault>, Instant)>,
-    /// The evidence for [`Fault::LedgerMissing`], for the log.
-    evidence: Option<String>,
-    /// What to do about a loss that the last examination found.
-    loss_policy: LossPolicy,
+    /// The loss that the last examination found.
+    loss: Option<Loss>,
+    /// Whether the ledger had money when the node last served it.
+    had_money: bool,
     is_unreadable: bool,
     /// Whether this is a backup of an SQLite file from before its move. That stays true when the peer who showed it is gone.
     has_moved: bool,
@@ -70,6 +70,7 @@ impl LedgerCheck {
     pub(super) fn new(
         config: &Config,
         exchange: Option<Exchange>,
+        choice: Option<Arc<Choice>>,
         ledger: Arc<dyn LedgerBackend>,
         cluster: ClusterHandle,
         status: Arc<StoreStatus>,
@@ -78,17 +79,14 @@ impl LedgerCheck {
         status.lock().ledger_id = ledger.id().map(LedgerId::from_stored);
 
         let is_file = ledger.id().is_some() && !ledger.is_shared();
-        let mut listed = config.netting.iter().flat_map(|netting| netting.placement.nodes());
-        let is_alone = !has_seeds(&config.cluster) && listed.all(|node| node == cluster.node_id());
-
         let now = Instant::now();
         let state = State {
             judge: Judge::new(patience(&config.cluster), now),
             exchange,
             seeds: is_file.then(|| Seeds::new(&config.cluster)),
             examined: None,
-            evidence: None,
-            loss_policy: LossPolicy::Report,
+            loss: None,
+            had_money: false,
             is_unreadable: false,
             has_moved: false,
             is_copied: false,
@@ -98,7 +96,7 @@ impl LedgerCheck {
             ledger,
             cluster,
             status,
-            is_alone,
+            choice,
             duties: Duties::default(),
             examining: tokio::sync::Mutex::default(),
             state: Mutex::new(state),
@@ -166,20 +164,21 @@ impl LedgerCheck {
         let answered_at = examined.is_ok().then(Instant::now);
         if let Ok(found) = examined {
             let result = match found {
-                Some(found) => self.ask_witness(self.with_own_reports(found)).await,
+                Some(found) if self.is_ledger_missing(&found) => Err(Fault::LedgerMissing),
+                Some(found) => Ok(self.with_own_reports(found)),
                 None => Err(Fault::LedgerReplaced),
             };
-            let policy = match &result {
-                Ok(found) if found.writes.missing > 0 => self.loss_policy(&found.writes).await,
-                Ok(_) | Err(_) => LossPolicy::Report,
+            let loss = match &result {
+                Ok(found) if found.writes.missing > 0 => Some(self.loss(&found.writes).await),
+                Ok(_) | Err(_) => None,
             };
             // An operator may accept the loss as soon as the node shows its fault, so the report comes first.
-            if let (Ok(found), LossPolicy::Refuse) = (&result, policy) {
+            if let (Ok(found), Some(Loss::Refused)) = (&result, loss) {
                 self.store_report(found).await;
             }
 
             let mut state = self.state();
-            state.loss_policy = policy;
+            state.loss = loss;
             if let Ok(found) = &result {
                 state.judge.examined(began_at, found.writes.acceptances.clone());
             }
@@ -194,25 +193,21 @@ impl LedgerCheck {
         }
     }
 
+    /// Money that disappears together with its transactions is a loss instead, which an operator can accept.
+    fn is_ledger_missing(&self, found: &StoreState) -> bool {
+        let is_emptied = self.state().had_money && !found.has_money && found.writes.missing == 0;
+        is_emptied || self.ledger.remembers_another_ledger()
+    }
+
     fn has_position_to_save(&self) -> bool {
         let state = self.state();
 
         // `--accept-loss` goes by the position file, so that has to show whatever makes the node refuse its store.
-        let is_refused = state.loss_policy == LossPolicy::Refuse;
+        let is_refused = state.loss == Some(Loss::Refused);
 
-        // A node that has paused, as for a move, needs the file for its vote after a restart. The operator of a wrong store may remove it.
+        // A node that has paused, as for a move, needs the file for its vote after a restart.
         let is_wrong_store = state.has_moved || matches!(state.examined, Some((Err(_), _)));
         is_refused || state.judge.served().is_some() && !is_wrong_store
-    }
-
-    async fn ask_witness(&self, found: StoreState) -> Result<StoreState, Fault> {
-        let served = self.state().judge.served();
-        let has_failed_over =
-            served.is_some_and(|served| served.lineage == found.lineage && served.instance != found.instance);
-
-        let evidence = self.ledger.evidence_of_another(found.has_money, has_failed_over).await;
-        self.state().evidence = evidence;
-        if self.state().evidence.is_some() { Err(Fault::LedgerMissing) } else { Ok(found) }
     }
 
     fn decide(&self) {
@@ -231,7 +226,6 @@ impl LedgerCheck {
         let mut verdict = state.judge.decide(now, reading, &peers);
         if let Verdict::Serve { lost: 1.. } | Verdict::Activate { lost: 1.., .. } = verdict
             && let Some((Ok(found), _)) = &state.examined
-            && self.ledger.refuses_losses()
         {
             // What this node knew is either in the store or given up, so it must not be mistaken for a part of the new loss.
             self.report_loss(found, self.ledger.position().accept(&found.writes));
@@ -239,7 +233,7 @@ impl LedgerCheck {
             // Only a peer saw the last transactions before a failover. A position is their number plus 1.
             let report = state.judge.furthest_report();
             self.ledger.position().note_report(report.acceptance, report.position.saturating_sub(1).max(1));
-            state.loss_policy = LossPolicy::Refuse;
+            state.loss = Some(Loss::Refused);
             verdict = state.judge.decide(now, self.reading(state), &peers);
         }
 
@@ -247,6 +241,7 @@ impl LedgerCheck {
         if let (Stance::Serving, Some((Ok(found), _))) = (claim.stance, &state.examined) {
             let by_peers = if let Verdict::Serve { lost } = verdict { lost } else { 0 };
             self.report_loss(found, self.ledger.position().accept(&found.writes).max(by_peers));
+            state.had_money = found.has_money;
             if let Some(activation) = &found.activation {
                 self.ledger.position().note_served(&found.writes, activation, &found.evicted);
             }
@@ -285,13 +280,11 @@ impl LedgerCheck {
             return Peers { is_incomplete: is_awaited, may_dial_back: is_awaited, ..Peers::default() };
         };
 
-        // The other members of a lone node's ledger are its former names, or nodes that were retired.
-        let may_have_peers = !self.is_alone || exchange.has_takeover();
         let members = match &state.examined {
-            Some((Ok(found), _)) if is_starting && may_have_peers => found.members(),
+            Some((Ok(found), _)) if is_starting => found.members(),
             Some(_) | None => None,
         };
-        exchange.peers(&self.cluster, self.ledger_id(), members)
+        exchange.peers(&self.cluster, members)
     }
 
     fn duty(&self, state: &State, verdict: Verdict, peers: &Peers) -> Option<Duty> {
@@ -305,7 +298,7 @@ impl LedgerCheck {
                 let users = peers.listed.iter().chain([node]);
                 let new: BTreeSet<NodeId> =
                     users.filter(|user| !activation.members.contains(*user)).cloned().collect();
-                (!new.is_empty()).then_some(Duty::Enrol(new))
+                (!new.is_empty() || found.is_at_new_address).then_some(Duty::Enrol(new))
             }
             Verdict::Activate { .. } => {
                 let served = self.ledger.position().known().served.clone();
@@ -316,7 +309,8 @@ impl LedgerCheck {
                         .judge
                         .served()
                         .is_some_and(|store| store.lineage == found.lineage),
-                    is_alone: self.is_alone,
+                    is_recovered_in_place: found.provenance == Provenance::Recovered
+                        && !found.is_at_new_address,
                 };
                 let voters = voter.electorate(activation)?;
                 Some(Duty::Vote(Ballot { instance: found.instance, node: node.clone(), voters }))
@@ -330,9 +324,11 @@ impl LedgerCheck {
     }
 
     fn reading(&self, state: &State) -> Reading {
+        let is_credited_elsewhere = self.choice.as_ref().is_some_and(|choice| choice.has_chosen_another());
         let found = match &state.examined {
             _ if state.has_moved => return Reading::Wrong(Fault::LedgerMoved),
             _ if state.is_copied => return Reading::Wrong(Fault::LedgerCopied),
+            _ if is_credited_elsewhere => return Reading::Wrong(Fault::CreditedElsewhere),
             Some((Ok(found), at)) if at.elapsed() < SILENCE || state.exchange.is_none() => found,
             Some((Err(fault), at)) if at.elapsed() < SILENCE => return Reading::Wrong(*fault),
             Some(_) | None => return Reading::Silent,
@@ -353,7 +349,7 @@ impl LedgerCheck {
             acceptance,
         };
 
-        if state.loss_policy == LossPolicy::Refuse || self.ledger.position().has_report_since(&found.writes) {
+        if state.loss == Some(Loss::Refused) || self.ledger.position().has_report_since(&found.writes) {
             // The instance that had those transactions is unknown after a restart.
             let known = self.ledger.position().known().writes.clone();
             let position = known.total().max(known.reported_total).saturating_add(1);
@@ -362,11 +358,11 @@ impl LedgerCheck {
             return Reading::Incomplete { expected };
         }
 
-        // Until it has served, the node knows only what an earlier process recorded. The loss policy has judged that.
+        // Until it has served, the node knows only what an earlier process recorded. The examination has judged that.
         let has_served = state.judge.served().is_some();
-        let is_accepted = state.loss_policy == LossPolicy::Accepted;
+        let is_accepted = state.loss == Some(Loss::Accepted);
         let lacks_writes = found.writes.missing > 0 && has_served && !is_accepted;
-        Reading::Found { store, lacks_writes, is_copy: found.is_copy }
+        Reading::Found { store, lacks_writes, is_copy: found.provenance != Provenance::Activated }
     }
 
     fn report(&self, state: &State, verdict: Verdict, peers: &Peers) {
@@ -381,7 +377,8 @@ impl LedgerCheck {
             found.members().is_some_and(|members| !members.contains(self.cluster.node_id()))
         };
         let needs_operator =
-            fault == Some(Fault::LossNotAccepted) || (fault == Some(Fault::NotActivated) && is_stranger());
+            matches!(fault, Some(Fault::LossNotAccepted | Fault::LedgerMissing | Fault::CreditedElsewhere))
+                || (fault == Some(Fault::NotActivated) && is_stranger());
         let began_refused = state.judge.served().is_none() && needs_operator;
 
         let mut status = self.status.lock();
@@ -401,13 +398,12 @@ impl LedgerCheck {
                 let elsewhere: Vec<String> = peers.elsewhere(claim.store).map(describe).collect();
                 let position = (fault == Fault::PeersDiffer).then_some(claim.store.position);
                 let peers_elsewhere = (!elsewhere.is_empty()).then(|| elsewhere.join(", "));
-                let evidence = state.evidence.as_deref().filter(|_| fault == Fault::LedgerMissing);
                 error!(
                     cause = fault.cause(),
                     position,
                     peers_elsewhere,
                     "netting answers 503: {}",
-                    evidence.unwrap_or(fault.message())
+                    fault.message()
                 );
             }
             None if matches!(verdict, Verdict::Serve { .. }) => {

@@ -1,7 +1,7 @@
 //! A node verifies its store: at the start, behind every new connection, and once a second.
 //!
 //! It compares the identity and the position of the store with its own memory and with the claims of its peers. It rewrites
-//! issuance rows that the store has lost. The ledger has no second copy, so there it can only report a loss, or refuse the store.
+//! issuance rows that the store has lost. The ledger has no second copy, so there it can only refuse the store.
 //!
 //! Invariant: no request reaches a ledger that has not been verified, or a copy that has not been activated.
 //!
@@ -19,6 +19,7 @@ mod gossip;
 mod judge;
 mod ledger;
 pub(super) mod position;
+pub(super) mod recipient;
 mod seeds;
 pub(super) mod settings;
 mod status;
@@ -33,6 +34,7 @@ use tokio::task::JoinSet;
 use self::gate::Access;
 use self::gossip::Exchange;
 use self::ledger::LedgerCheck;
+use self::recipient::Choice;
 pub(crate) use self::status::{StoreHealth, StoreStatus};
 use super::backend::{LedgerBackend, RowsBackend, Stores};
 use crate::ClusterHandle;
@@ -50,12 +52,13 @@ pub(crate) struct Verifier {
     check: Option<Arc<LedgerCheck>>,
     /// It goes to the check at the start. There is an exchange only if the ledger is shared.
     exchange: Option<Exchange>,
+    pub(super) choice: Option<Arc<Choice>>,
     tasks: JoinSet<Infallible>,
 }
 
 impl Verifier {
     /// Holds back all requests to the ledger, and adds a claim to the node's facts. Call it before the node boots.
-    pub(crate) fn new(config: &mut Config, stores: &Stores) -> Self {
+    pub(crate) fn new(config: &mut Config, stores: &Stores, boot_id: u64) -> Self {
         let mut exchange = None;
         if let Some(ledger) = &stores.ledger {
             ledger.gate().set(Access::Pending);
@@ -75,6 +78,7 @@ impl Verifier {
             rows: stores.rows_backend.clone(),
             check: None,
             exchange,
+            choice: Choice::reserve(config, stores, boot_id),
             tasks: JoinSet::new(),
         }
     }
@@ -96,10 +100,15 @@ impl Verifier {
             }));
         }
 
+        if let Some(choice) = &self.choice {
+            self.tasks.spawn(inherit(Arc::clone(choice).watch(cluster.clone())));
+        }
+
         let Some(ledger) = self.ledger.take() else { return };
         let check = Arc::new(LedgerCheck::new(
             config,
             self.exchange.take(),
+            self.choice.clone(),
             Arc::clone(&ledger),
             cluster.clone(),
             Arc::clone(status),
@@ -114,7 +123,9 @@ impl Verifier {
             self.tasks.spawn(inherit(Arc::clone(&check).watch_duties()));
         }
         if let Some(credit) = config.netting.as_ref().and_then(|netting| netting.credit.clone()) {
-            self.tasks.spawn(inherit(credits::watch(credit, ledger, cluster.clone(), Arc::clone(status))));
+            let watch =
+                credits::watch(credit, self.choice.clone(), ledger, cluster.clone(), Arc::clone(status));
+            self.tasks.spawn(inherit(watch));
         }
         self.check = Some(check);
     }

@@ -40,7 +40,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     },
     Promise {
         name: "restored_backup_reported",
-        claim: "A running node reports a restored backup as `ledger_behind`, or with a state folder as `loss_not_accepted`.",
+        claim: "A running node reports a restored backup as `loss_not_accepted`.",
         source: "docs/cluster/recovery.md, A restore under a running node",
         needs: ALONE_OR_NOT,
         situation: |situation| replace_store(situation, "backup", None),
@@ -68,7 +68,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     },
     Promise {
         name: "start_on_copy_refused",
-        claim: "A node that starts on an outdated copy reports `ledger_behind`, or a loss if it has a state folder, and is not ready, while the nodes on the original keep working.",
+        claim: "A node that starts on an outdated copy reports a loss, a missing ledger or `ledger_behind`, and is not ready, while the nodes on the original keep working.",
         source: VERIFICATION,
         needs: WITH_PEERS,
         situation: start_on_a_copy,
@@ -104,7 +104,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     },
     Promise {
         name: "loss_refused",
-        claim: "A node with a state folder reports `loss_not_accepted` if a failover has lost one of its payments.",
+        claim: "A node reports `loss_not_accepted` if a failover has lost one of its payments.",
         source: OLDER,
         needs: ALONE_OR_NOT,
         situation: |situation| lose_a_transfer(situation, false),
@@ -124,7 +124,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
     },
     Promise {
         name: "state_folder_guards_start",
-        claim: "A node with a state folder refuses to serve a backup or an empty ledger after a restart, even without peers.",
+        claim: "A node refuses to serve a backup or an empty ledger after a restart, even without peers.",
         source: OLDER,
         needs: ALONE_OR_NOT,
         situation: restore_while_down,
@@ -216,10 +216,7 @@ fn wrong_store_stops_commits(facts: &Facts, host: HostIx) -> Option<Due> {
 
 fn restored_backup_reported(facts: &Facts, host: HostIx) -> Option<Due> {
     let (health, client) = node(facts, host).filter(|(_, client)| client.database == Database::Backup)?;
-    let since = replaced_at(facts, client)?;
-
-    let cause = if client.state_folder.is_some() { "loss_not_accepted" } else { "ledger_behind" };
-    (client.state_folder < Some(since)).then(|| Due::new(since, health.reports(cause)))
+    Some(Due::new(replaced_at(facts, client)?, health.reports("loss_not_accepted")))
 }
 
 fn replaced_ledger_reported(facts: &Facts, host: HostIx) -> Option<Due> {
@@ -276,8 +273,6 @@ fn start_on_copy_refused(facts: &Facts, host: HostIx) -> Option<Due> {
         let client = &ledger.clients[peer.0];
         client.redirected_at.is_none() && knows_backup_is_old(facts, client, published_by)
     };
-    // A node can credit an empty ledger before it hears its peers, and then all of them stop.
-    let may_fund_it = client.database == Database::Empty && facts.settings.netting.as_ref()?.credit.is_some();
     if !is_sole_restart(facts, host)
         || !facts.are_seeds(peers)
         || facts.has_own_lists
@@ -286,7 +281,6 @@ fn start_on_copy_refused(facts: &Facts, host: HostIx) -> Option<Due> {
         || peers.is_empty()
         || !peers.iter().all(is_witness)
         || !is_store_healthy(facts)
-        || may_fund_it
     {
         return None;
     }
@@ -296,14 +290,14 @@ fn start_on_copy_refused(facts: &Facts, host: HostIx) -> Option<Due> {
 
     // The deadline runs from the boot, because a state folder shows the fault in the very first report.
     let Some(health) = &facts.process(host).health else { return Some(Due::new(booted_at, false)) };
-    let is_refused = match (client.state_folder, client.database) {
-        // The daemon would not even start on another ledger than that of its state folder.
-        (Some(_), Database::Empty) => health.reports("ledger_missing"),
-        (Some(_), _) => {
-            (health.reports("loss_not_accepted") || health.reports("ledger_behind")) && !health.is_ready
-        }
-        (None, _) => health.reports("ledger_behind") && !health.is_ready,
+
+    // A node that has lost its state folder learns of the mistake from its peers.
+    let causes: &[&str] = if client.database == Database::Empty {
+        &["ledger_missing", "ledger_behind", "credited_elsewhere"]
+    } else {
+        &["loss_not_accepted", "ledger_behind"]
     };
+    let is_refused = causes.iter().any(|cause| health.reports(cause)) && !health.is_ready;
     Some(Due::new(booted_at, is_refused && peers_work))
 }
 
@@ -441,7 +435,6 @@ fn serves_after_acceptance(facts: &Facts, host: HostIx) -> Option<Due> {
 }
 
 fn restore_while_down(situation: &mut Situation) {
-    situation.require_state_folders();
     let at_ms = back_up(situation);
     let verb = situation.draw.pick(&["kill", "stop"]);
     situation.at(at_ms, on(verb, Target::ALL));
@@ -468,7 +461,7 @@ fn state_folder_guards_start(facts: &Facts, host: HostIx) -> Option<Due> {
         return None;
     }
 
-    let was_recorded = client.state_folder? < client.transferred_after_backup_at? && facts.has_all_rows;
+    let was_recorded = client.transferred_after_backup_at.is_some() && facts.has_all_rows;
     let ended_at = facts.hosts[host.0].last_ending_at?;
     (was_recorded && is_store_healthy(facts) && knows_backup_is_old(facts, client, ended_at))
         .then(|| Due::new(booted_at, !health.can_commit))
@@ -496,7 +489,7 @@ fn unheard_copy_refused(facts: &Facts, host: HostIx) -> Option<Due> {
     let (health, client) = node(facts, host)?;
     let is_on_dump = client.booted_on == Database::Backup && client.database == Database::Backup;
 
-    // A majority could activate the dump, and so could a node that lists only itself.
+    // A majority could activate the dump.
     let redirected = facts.ledger.clients.iter().filter(|client| client.redirected_at.is_some());
     let is_by_itself = redirected.count() == 1 && facts.starters.len() > 1 && !facts.has_own_lists;
     (is_on_dump && is_by_itself).then(|| Due::new(facts.process(host).booted_at, !health.can_commit))

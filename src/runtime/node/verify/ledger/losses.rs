@@ -1,4 +1,4 @@
-//! What a node does about transactions that its ledger lacks: it records its position, and reports or refuses a loss.
+//! What a node does about transactions that its ledger lacks: it records its position, and refuses a loss until that is accepted.
 //!
 //! Spec: docs/cluster/recovery.md, An older ledger.
 
@@ -8,13 +8,11 @@ use super::{Fault, LedgerCheck, PAUSE};
 use crate::node::backend::{Comparison, StoreState};
 use crate::task::timeout;
 
-/// What a node does with a store that lacks committed transactions.
+/// The state of a store that lacks committed transactions.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum LossPolicy {
-    /// It reports the loss and serves the store, unless verification shows that the store is a copy.
-    Report,
-    /// It refuses the store until an operator accepts the loss.
-    Refuse,
+pub(super) enum Loss {
+    /// The node refuses the store until an operator accepts the loss.
+    Refused,
     /// An operator has accepted the loss.
     Accepted,
 }
@@ -23,7 +21,7 @@ impl LedgerCheck {
     /// Adds the losses that this node has reported before a restart.
     pub(super) fn with_own_reports(&self, mut found: StoreState) -> StoreState {
         let has_served = self.state().judge.served().is_some();
-        if !has_served && self.ledger.refuses_losses() {
+        if !has_served {
             found.writes = self.ledger.position().recall(self.cluster.node_id().as_str(), found.writes);
         }
         found
@@ -41,11 +39,8 @@ impl LedgerCheck {
         }
     }
 
-    pub(super) async fn loss_policy(&self, comparison: &Comparison) -> LossPolicy {
-        if !self.ledger.refuses_losses() {
-            return if comparison.is_excused { LossPolicy::Accepted } else { LossPolicy::Report };
-        }
-        if self.ledger.is_loss_accepted(comparison).await { LossPolicy::Accepted } else { LossPolicy::Refuse }
+    pub(super) async fn loss(&self, comparison: &Comparison) -> Loss {
+        if self.ledger.is_loss_accepted(comparison).await { Loss::Accepted } else { Loss::Refused }
     }
 
     pub(super) async fn save_position(&self) {
@@ -66,8 +61,8 @@ impl LedgerCheck {
             self.status.lock().lost_transactions += transactions;
             error!(
                 transactions,
-                "the ledger has lost committed transactions, as after a restore or a failover to an asynchronous standby. Netting \
-                 goes on without them: callers have to repeat their latest calls, as \"Repeat lost payments\" in the operating guide \
+                "the ledger has lost committed transactions, as after a restore or a failover to an asynchronous standby. That loss \
+                 is accepted: callers have to repeat their latest calls, as \"Repeat lost payments\" in the operating guide \
                  describes"
             );
 
