@@ -1,12 +1,14 @@
 //! What earlier releases stored and answered, against this version.
 //!
 //! Each release has a folder here, which `tests/live/record.py` wrote with its real binary. The files never change. In it, each
-//! store has a folder with the database, the settings, and what the release answered after a restart on that database.
+//! store has a folder with the database, the settings, and what the release answered after a restart on that database. Since
+//! 0.1.6, `evidence` has the files in which the node remembered that database, with their paths below its working directory.
 //!
 //! Absent: two versions at once, which `.ci/nightly` plays with real nodes.
 
 #![allow(clippy::unwrap_used, reason = "a test may panic")]
 
+mod evidence;
 mod migrations;
 mod verify;
 
@@ -19,6 +21,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use sqlx::{AssertSqlSafe, Connection as _};
 
+use crate::recovery::{exits, outcome};
 use crate::support::{self, Daemon, eventually, firedrilld, scratch};
 
 /// The default of `issuance.detail_z`.
@@ -60,7 +63,7 @@ fn folders(parent: &Path) -> Vec<PathBuf> {
 
 fn releases() -> Vec<PathBuf> {
     let releases = folders(&Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/released"));
-    assert!(releases.len() >= 6, "releases are missing: {releases:?}");
+    assert!(releases.len() >= 7, "releases are missing: {releases:?}");
     releases
 }
 
@@ -81,13 +84,28 @@ fn read_json<T: serde::de::DeserializeOwned>(file: &Path) -> T {
     serde_json::from_str(&fs::read_to_string(file).unwrap()).unwrap()
 }
 
-/// This version, with the settings that the release had.
+/// The settings that the release had, as environment variables.
+fn settings(store: &Path) -> impl Iterator<Item = (String, String)> + use<> {
+    let settings = read_json::<BTreeMap<String, String>>(&store.join("settings.json")).into_iter();
+    settings.map(|(key, value)| (format!("FIREDRILL_{}", key.replace('.', "__").to_uppercase()), value))
+}
+
+/// This version, with the settings and the state folder that the release had.
 fn command(test: &str, store: &Path) -> Command {
     let mut command = firedrilld(&label(test, store));
-    for (key, value) in read_json::<BTreeMap<String, String>>(&store.join("settings.json")) {
-        command.env(format!("FIREDRILL_{}", key.replace('.', "__").to_uppercase()), value);
-    }
+    command.envs(settings(store));
+    copy_files(&store.join("evidence/state"), &support::scratched(&label(test, store)).join("state"));
     command
+}
+
+/// Copies the files of a folder, if there is one, but not its subfolders.
+fn copy_files(from: &Path, to: &Path) {
+    for file in fs::read_dir(from).into_iter().flatten().map(|entry| entry.unwrap().path()) {
+        if file.is_file() {
+            fs::create_dir_all(to).unwrap();
+            fs::copy(&file, to.join(name(&file))).unwrap();
+        }
+    }
 }
 
 fn start(test: &str, store: &Path, url: &str) -> Daemon {
@@ -98,11 +116,22 @@ fn start(test: &str, store: &Path, url: &str) -> Daemon {
     node
 }
 
-/// The URL of a copy of the release's file.
+/// The URL of a copy of the release's file, with the evidence that was beside it.
 fn sqlite_copy(test: &str, store: &Path) -> String {
     let file = scratch(&format!("{}_file", label(test, store))).join("store.db");
     fs::copy(store.join("store.db"), &file).unwrap();
+    copy_files(&store.join("evidence"), file.parent().unwrap());
     format!("sqlite:{}", file.display())
+}
+
+/// The URL of a new database with the release's dump.
+async fn postgres_copy(test: &str, store: &Path) -> String {
+    let url = support::postgres(&label(test, store)).await;
+    let mut connection = sqlx::PgConnection::connect(&url).await.unwrap();
+    let dump = fs::read_to_string(store.join("store.sql")).unwrap();
+    sqlx::raw_sql(AssertSqlSafe(dump)).execute(&mut connection).await.unwrap();
+    connection.close().await.unwrap();
+    url
 }
 
 /// Appends where `now` breaks a program that was written against `then`.
@@ -164,6 +193,13 @@ fn answers_that_differ(test: &str, store: &Path, url: &str) -> Vec<String> {
                 }
             }
         }
+        // A node gossips the identity of its file only while it is on SQLite.
+        if url.starts_with("postgres") {
+            for members in ["/members", "/components/cluster:membership/details/members"] {
+                let facts = answer.pointer_mut(&format!("{members}/0/facts")).and_then(Value::as_object_mut);
+                facts.map(|facts| facts.remove("firedrill.file"));
+            }
+        }
         // An election's facts have the fields of its decision, whichever that is at the moment.
         if path == "/election" {
             answer["facts"] = Value::Null;
@@ -206,11 +242,15 @@ fn the_sqlite_file_of_each_release_opens_whole_and_gives_the_same_answers() {
 async fn the_postgresql_dump_of_each_release_opens_whole_and_gives_the_same_answers() {
     let mut found = Vec::new();
     for store in stores_with("store.sql") {
-        let url = support::postgres(&label("answers", &store)).await;
-        let mut connection = sqlx::PgConnection::connect(&url).await.unwrap();
-        let dump = fs::read_to_string(store.join("store.sql")).unwrap();
-        sqlx::raw_sql(AssertSqlSafe(dump)).execute(&mut connection).await.unwrap();
-        connection.close().await.unwrap();
+        let url = postgres_copy("answers", &store).await;
+
+        // Since 0.1.6, a restored dump is known to be a copy. Only a node that has recorded the original activates it by itself.
+        let is_copy = fs::read_to_string(store.join("store.sql")).unwrap().contains("ledger_activation");
+        if is_copy && !store.join("evidence").exists() {
+            let mut accept = command("answers", &store);
+            accept.env("FIREDRILL_STORE__URL", &url).arg("--accept-loss");
+            exits(outcome(accept), 0, &[]);
+        }
         found.extend(answers_that_differ("answers", &store, &url));
     }
     report(&found);

@@ -1,13 +1,9 @@
 //! `firedrilld --verify` and `--backup` on the store of each release.
 
-use std::fs;
 use std::path::Path;
 
-use sqlx::{AssertSqlSafe, Connection as _};
-
-use super::{command, label, name, sqlite_copy, start, stores_with};
+use super::{command, name, postgres_copy, sqlite_copy, start, stores_with};
 use crate::recovery::{block_on, contents, exits, outcome, sql};
-use crate::support::postgres;
 
 fn run(store: &Path, url: &str, args: &[&str]) -> (i32, String) {
     let mut command = command("verify", store);
@@ -74,13 +70,7 @@ fn the_sqlite_file_of_each_release_passes_after_an_upgrade() {
 #[test]
 fn the_postgresql_dump_of_each_release_passes_until_it_is_altered() {
     for store in stores_with("store.sql") {
-        let url = block_on(postgres(&label("verify", &store)));
-        block_on(async {
-            let mut connection = sqlx::PgConnection::connect(&url).await.unwrap();
-            let dump = fs::read_to_string(store.join("store.sql")).unwrap();
-            sqlx::raw_sql(AssertSqlSafe(dump)).execute(&mut connection).await.unwrap();
-        });
-
+        let url = block_on(postgres_copy("verify", &store));
         passes_until_altered(&store, &url);
     }
 }
