@@ -26,6 +26,9 @@ PEER = "autumn-peer"
 class Service(Node):
     ready_path = "/members"
 
+    def learn_token(self, binary: Path) -> None:
+        """The service has no tokens."""
+
     def environment(self) -> dict[str, str]:
         return variables("AUTUMN", {**self.settings, "server.host": "127.0.0.1", "server.port": str(self.port)})
 

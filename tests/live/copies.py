@@ -115,17 +115,15 @@ def visit(node: Node, copy: str, hears: bool, binary: Path, caller: Paying) -> s
     return f"it refused {sent} transfers, and reports {faults}"
 
 
-def configure(node: Node, nodes: list[Node], url: str, has_state_folder: bool) -> None:
+def configure(node: Node, nodes: list[Node], url: str) -> None:
     node.settings |= SETTINGS | {
         "store.url": url,
         "cluster.seed_peers": ",".join(peer.gossip for peer in nodes),
         "netting.takeover_after_ms": "5000",
     }
-    if has_state_folder:
-        node.settings["store.state_folder"] = "."
 
 
-def play(binary: Path, folder: Path, has_state_folders: bool) -> None:
+def play(binary: Path, folder: Path) -> None:
     shutil.rmtree(folder, ignore_errors=True)
     url = new_database("copies")
     nodes = [Node(name, folder) for name in "abc"]
@@ -134,7 +132,7 @@ def play(binary: Path, folder: Path, has_state_folders: bool) -> None:
 
     with killed_at_exit(processes):
         for node in nodes:
-            configure(node, nodes, url, has_state_folders)
+            configure(node, nodes, url)
             node.start(binary)
         wait_until_listed(nodes)
 
@@ -148,7 +146,7 @@ def play(binary: Path, folder: Path, has_state_folders: bool) -> None:
             node = Node(f"new{number}", folder) if is_new else nodes[number % len(nodes)]
             if is_new:
                 processes.append(node)
-                configure(node, nodes, url, has_state_folders)
+                configure(node, nodes, url)
                 node.settings["netting.nodes"] = node.name
 
             with copy_of(url, kind, None if is_new else node, spare_port) as copy:
@@ -171,9 +169,7 @@ def main() -> None:
     parser.add_argument("--folder", type=Path, required=True, help="for the logs")
     args = parser.parse_args()
 
-    for has_state_folders in (True, False):
-        print(f"{'with' if has_state_folders else 'without'} state folders", flush=True)
-        play(args.firedrilld.resolve(), args.folder.resolve() / "nodes", has_state_folders)
+    play(args.firedrilld.resolve(), args.folder.resolve() / "nodes")
 
 
 if __name__ == "__main__":

@@ -78,6 +78,7 @@ def start_balancer(balancer: Node, nodes: list[Node]) -> None:
     if haproxy is None:
         raise SystemExit("haproxy is not on the PATH: install the package haproxy")
     balancer.flags = ["-db", "-f", "haproxy.cfg"]
+    balancer.token = nodes[0].token
     balancer.start(Path(haproxy))
 
 
@@ -142,7 +143,8 @@ async def flood(node: Node) -> Counter[str]:
 
     async def call(number: int) -> None:
         body = json.dumps({"key": f"flood-{number}", "legs": legs("wallet:empty", "wallet:other", 1)})
-        headers = f"host: 127.0.0.1\r\nconnection: close\r\ncontent-length: {len(body)}"
+        token = f"authorization: Bearer {node.token}"
+        headers = f"host: 127.0.0.1\r\n{token}\r\nconnection: close\r\ncontent-length: {len(body)}"
         while time.monotonic() < end:
             try:
                 # The event loop would open all connections before it writes to any, and the node closes silent ones.

@@ -50,9 +50,14 @@ def main() -> None:
     folder = Path(sys.argv[1]).resolve()
     log = folder / "start.log"
     shutil.rmtree(folder / "data", ignore_errors=True)
+    # Each run begins new ledgers, so its nodes must not remember those of the last.
+    environment = os.environ | {"XDG_STATE_HOME": str(folder / "data" / "state")}
 
     for store, paying_port in [([], 8081), ([new_database("service")], 8082)]:
-        with log.open("w") as output, subprocess.Popen([folder / "start", *store], stdout=output) as services:
+        with (
+            log.open("w") as output,
+            subprocess.Popen([folder / "start", *store], stdout=output, env=environment) as services,
+        ):
             try:
                 use(log, paying_port)
             finally:

@@ -178,6 +178,7 @@ def main() -> None:
         for node in nodes:
             node.settings |= SETTINGS | shared
             node.start((args.old or binary).resolve())
+            node.learn_token(binary)
 
         callers = [ScopeCaller(nodes, scope) for scope in SCOPES]
         for caller in callers:

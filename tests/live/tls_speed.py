@@ -28,6 +28,7 @@ MOVEMENTS_PER_BATCH = 64
 def netting_node(name: str, folder: Path) -> Node:
     node = Node(name, folder)
     node.settings |= {"netting.enabled": "true", "netting.nodes": name, "server.payment_tokens": TOKEN}
+    node.token = TOKEN
     return node
 
 

@@ -35,7 +35,7 @@ services:
 configs:
   settings:
     content: |
-      server = { bind_addr = "0.0.0.0:3000", write_tokens = ["a-write-token-for-drills"] }
+      server = { bind_addr = "0.0.0.0:3000", allow_plain_http = true, write_tokens = ["a-write-token-for-drills"] }
       netting.enabled = false
 
       [cluster]
@@ -46,6 +46,7 @@ configs:
       [issuance]
       enabled = true
       issuer = "node-0"
+      failover = true
       silence_z = 60
       boot_grace_z = 40
       check_z = 16
