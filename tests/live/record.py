@@ -27,7 +27,7 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any
 
-from nodes import STORE_SECRET, Node, eventually, killed_at_exit, legs, new_database
+from nodes import STORE_SECRET, Node, eventually, has_flag, killed_at_exit, legs, new_database
 
 ROOT = Path(__file__).resolve().parents[2]
 # Nodes run this far in the past, so that no machine that runs the tests takes their rows for rows from the future.
@@ -147,8 +147,8 @@ def exchanges(node: Node, windows: list[int]) -> Iterator[dict[str, Any]]:
         yield exchange("values", "GET", f"/issuance/at?z={window}")
         yield exchange("values", "GET", f"/audit?window={window}")
     # The open session is settled, every key is remembered, and the ledger takes more.
-    yield (orphans := exchange("types", "GET", "/netting/orphans"))
-    (session,) = (orphan["session"] for orphan in orphans["answer"]["orphans"])
+    yield exchange("types", "GET", "/netting/orphans")
+    session = node.get(f"{WORLD}/movements/order-4")["session"]
     yield exchange("values", "POST", f"/netting/sessions/{session}/recover")
     yield exchange("values", "GET", f"{WORLD}/movements/order-4")
     if "/netting/sessions/{session}/movements" in routes:
@@ -250,6 +250,10 @@ def record_store(binary: Path, store: str, secret: bool, out: Path, scratch: Pat
         keep_evidence(node, out / "evidence")
 
         node.start(binary)
+        # Since 0.2.0, which has this flag, a node settles the open session by itself. No answer may race with that.
+        if has_flag(binary, "--print-token"):
+            eventually(lambda: "a session is open" if node.get("/netting/orphans")["orphans"] else None)
+
         settings = {key: value for key, value in node.settings.items() if key not in LOCAL_SETTINGS}
         (out / "settings.json").write_text(json.dumps(settings, indent=1) + "\n")
         (out / "exchanges.jsonl").write_text("".join(json.dumps(each) + "\n" for each in exchanges(node, windows)))

@@ -7,7 +7,7 @@ time, and compares the nodes with the callers' records; then again after a rolli
 
 On PostgreSQL the nodes share a ledger. An SQLite file has one writer, so there only the first node nets.
 
-No node has a token or a state folder configured. With `--minimal`, the timers and the sweep keep their defaults too.
+No node has a token or a state folder configured. With `--minimal`, the timers, the sweep and failover keep their defaults too.
 """
 
 import argparse
@@ -41,7 +41,8 @@ NETTING_TIMERS = {
     "netting.sweep.every_ms": "1000",
 }
 ISSUANCE = {"issuance.enabled": "true", "issuance.issuer": "a"}
-ISSUANCE_TIMERS = {
+ISSUANCE_FAILOVER = {
+    "issuance.failover": "true",
     "issuance.silence_z": "12",
     "issuance.pull_z": "2",
     "issuance.check_z": "2",
@@ -71,7 +72,7 @@ def configure(nodes: list[Node], run: Run, number: int) -> list[Node]:
         if url:
             node.settings["store.url"] = url
         if issues:
-            node.settings |= ISSUANCE | ({} if run.is_minimal else ISSUANCE_TIMERS)
+            node.settings |= ISSUANCE | ({} if run.is_minimal else ISSUANCE_FAILOVER)
         if number % 2 == 1 and not run.is_minimal and has_setting(run.old, "store.secret"):
             node.settings["store.secret"] = STORE_SECRET
 

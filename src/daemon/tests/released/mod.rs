@@ -162,19 +162,64 @@ fn differences(at: &str, same: Same, then: &Value, now: &Value, found: &mut Vec<
     }
 }
 
+/// The session that was still open when the release answered. Up to 0.1.6, a node left it until it was asked to recover it.
+fn open_session(exchanges: &[Exchange]) -> Option<String> {
+    let orphans = exchanges.iter().find(|exchange| exchange.path == "/netting/orphans").unwrap();
+    Some(orphans.answer["orphans"][0]["session"].as_str()?.to_owned())
+}
+
+/// Makes an answer from before the settlement of that session comparable with one from after it.
+fn allow_for_settlement(session: &str, then: &mut Value, now: &mut Value) {
+    // Its only movement is `order-4` of `tests/live/record.py`.
+    for (account, minor) in [("wallet:ann", -40), ("wallet:cy", 40)] {
+        if let Some(balance) = then.pointer_mut(&format!("/balances/{account}/EUR")) {
+            balance["minor"] = (balance["minor"].as_i64().unwrap() + minor).into();
+            balance["reserved"] = 0.into();
+        }
+    }
+
+    for list in ["lines", "sessions"] {
+        if let Some(entries) = now.get_mut(list).and_then(Value::as_array_mut) {
+            entries.retain(|entry| entry["session"] != session);
+        }
+    }
+    // The feed now continues after that session.
+    if let Some(feed) = then.as_object_mut().filter(|answer| answer.contains_key("sessions")) {
+        feed.remove("next");
+        feed.remove("cursor");
+    }
+}
+
 /// Sends the release's requests to this version, then starts it again on what it left.
 fn answers_that_differ(test: &str, store: &Path, url: &str) -> Vec<String> {
     let release = name(store.parent().unwrap());
+    let lines = fs::read_to_string(store.join("exchanges.jsonl")).unwrap();
+    let exchanges: Vec<Exchange> = lines.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
+    let mut open = open_session(&exchanges);
+
     let mut node = start(test, store, url);
+    if let Some(session) = &open {
+        node.post(&format!("/netting/sessions/{session}/recover"));
+    }
+    let is_settled = || node.get("/netting/orphans").json()["orphans"].as_array().is_some_and(Vec::is_empty);
+    eventually("it settles the session that the release left", || is_settled().then_some(()));
+
     let mut found = Vec::new();
-    for line in fs::read_to_string(store.join("exchanges.jsonl")).unwrap().lines() {
-        let Exchange { same, method, path, body, status, mut answer } = serde_json::from_str(line).unwrap();
+    for Exchange { same, method, path, body, status, mut answer } in exchanges {
         let body = body.map(|body| body.to_string()).unwrap_or_default();
         let now = node.send(&method, &path, body.as_bytes());
         let at = format!("{release} on {}: {method} {path} {body}", name(store));
         if now.status != status {
             found.push(format!("{at} was {status}, and is {} {}", now.status, now.body));
             continue;
+        }
+
+        let mut now = now.json();
+        if path.ends_with("/recover") {
+            open = None;
+        }
+        if let Some(session) = &open {
+            allow_for_settlement(session, &mut answer, &mut now);
         }
         for (of, route, field) in CONTRADICTED {
             if of == release && path.starts_with(route) {
@@ -204,7 +249,7 @@ fn answers_that_differ(test: &str, store: &Path, url: &str) -> Vec<String> {
         if path == "/election" {
             answer["facts"] = Value::Null;
         }
-        differences(&format!("{at} → "), same, &answer, &now.json(), &mut found);
+        differences(&format!("{at} → "), same, &answer, &now, &mut found);
     }
     node.signal("TERM");
     assert!(node.wait().success(), "{}", node.log());
