@@ -5,7 +5,7 @@ use serde_json::Value;
 use crate::backends::{CLUSTER, Drills};
 
 const ISSUERS: &str = "time_limit = '60s'\nnodes.count = 3
-config.issuance = { issuer = 'a', silence_z = 12, boot_grace_z = 8, check_z = 2, pull_z = 2 }";
+config.issuance = { issuer = 'a', failover = true, silence_z = 12, boot_grace_z = 8, check_z = 2, pull_z = 2 }";
 const SPLIT: &str = "step = [{ at = '20s', partition = [['a'], ['b', 'c']], for = '30s' }]";
 const OUTAGE: &str = "step = [{ at = '20s', kill = 'a', for = '30s' }]";
 

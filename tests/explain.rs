@@ -39,6 +39,7 @@ names = ["a", "b", "c"]
 [config.issuance]
 issuer = "a"
 failover = true
+failover = true
 [[step]]
 at = "20s"
 kill = "a"
@@ -65,7 +66,7 @@ expect = [{ by = "69s", balance = { account = "wallet:ann", equals = 100 } }]
 const TAKEN_OVER: &str = r#"name = "taken-over"
 time_limit = "35s"
 nodes.count = 2
-config.issuance = { issuer = "b", silence_z = 9, check_z = 1, pull_z = 1 }
+config.issuance = { issuer = "b", failover = true, silence_z = 9, check_z = 1, pull_z = 1 }
 config.netting.epoch_max_age_ms = 20000
 config.netting.sweep = { settle_older_than_ms = 40000, every_ms = 4000 }
 config.netting.credit = { account = "wallet:treasury", currency = "GLD" }

@@ -12,7 +12,7 @@ use crate::drill::RunOptions;
 use crate::outcome::{Applied, Failure, Outcome};
 use crate::sabotage;
 use crate::scenario::engines::{EngineKind, Wire};
-use crate::scenario::{LoadOptions, Report, Scenario};
+use crate::scenario::{Document, LoadOptions, Provenance, Report, Scenario};
 
 /// One recorded run.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -158,6 +158,7 @@ impl Artifact {
     pub fn scenario(&self) -> Result<Scenario, Report> {
         let options = LoadOptions { wire: self.wire, ..LoadOptions::for_engine(self.engine) };
         let alone = |_: &Path| Err(io::Error::other("the scenario of an artifact includes nothing"));
-        Scenario::parse(&self.scenario, Path::new(&self.path), &alone, options)
+        let path = Path::new(&self.path);
+        Ok(Document::parse_from(Provenance::Artifact, &self.scenario, path, &alone, options)?.scenario)
     }
 }

@@ -1,6 +1,6 @@
 //! The one constructor of a node on real sockets and durable stores.
 
-use firedrill_core::config::{Config, Fencing};
+use firedrill_core::config::Config;
 use firedrill_core::netting::takeover::Probing;
 use firedrill_runtime::node::backend::random_seed;
 use firedrill_runtime::{Node, StartError, SystemClock, TokioNet};
@@ -40,13 +40,6 @@ pub(crate) async fn start(config: &Config, probing: Probing) -> Result<Node, Sta
     // An invalid URL fails below, with the same words.
     for note in settings::notes(config).into_iter().chain(database_url::check(config).unwrap_or_default()) {
         warn!("{note}");
-    }
-    if config.issuance.as_ref().is_some_and(|issuance| issuance.failover && issuance.fencing == Fencing::None)
-    {
-        warn!(
-            "[issuance] has failover without fencing, so a network partition gives two issuers, one on each side: if that must \
-             never happen, set fencing = \"majority\" with three or more eligible nodes, or failover = false"
-        );
     }
 
     let mut stores = store::open(config).await.map_err(StartError::Store)?;

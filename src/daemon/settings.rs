@@ -7,7 +7,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use firedrill_core::config::{
-    Config, Differing, ENV_PREFIX, Problems, SECTIONS, Secret, StoreUrl, UrlSource, keys_of,
+    Config, Differing, ENV_PREFIX, Fencing, Problems, SECTIONS, Secret, StoreUrl, UrlSource, keys_of,
 };
 use firedrill_runtime::{load_secrets, refusal};
 
@@ -144,7 +144,33 @@ pub(crate) fn notes(config: &Config) -> Vec<String> {
             path.display()
         )
     });
-    idle.chain(deletes).chain(missing).collect()
+    idle.chain(deletes).chain(missing).chain(failover_note(config)).collect()
+}
+
+/// Says that a partition gives two issuers, or that a cluster has no failover although it never turned that off.
+fn failover_note(config: &Config) -> Option<String> {
+    let issuance = config.issuance.as_ref()?;
+    if issuance.failover {
+        let note = "[issuance] has failover = true without fencing, so a network partition gives two issuers, one on each side: if \
+                    that must never happen, set fencing = \"majority\" and list three or more nodes in eligible";
+        return (issuance.fencing == Fencing::None).then(|| note.to_owned());
+    }
+
+    let cluster = &config.cluster;
+    let has_peers = !cluster.seed_peers.is_empty()
+        || !cluster.seed_names.is_empty()
+        || cluster.node_id.as_ref() != Some(&issuance.issuer)
+        || config.netting.as_ref().is_some_and(|netting| netting.nodes.len() > 1);
+    let has_successor = if issuance.eligible.is_empty() { has_peers } else { issuance.eligible.len() > 1 };
+
+    (issuance.has_new_defaults && has_successor).then(|| {
+        format!(
+            "[issuance] has no failover, which was on by default up to release 0.1.6, so issuance stops while {} is down: for \
+             failover with fencing, list three or more nodes in eligible and leave fencing unset; for failover that allows two \
+             issuers in a partition, set failover = true; to keep it off without this note, set failover = false",
+            issuance.issuer
+        )
+    })
 }
 
 /// Reads the file (the default one only if it exists), with the environment overriding it.

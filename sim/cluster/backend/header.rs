@@ -6,7 +6,7 @@ use std::time::Duration;
 use firedrill::results::Fact;
 use firedrill::terminal::setting::{network, nodes, some_of};
 use firedrill::terminal::style::{plural, span};
-use firedrill_core::config::{ClusterConfig, IssuanceConfig};
+use firedrill_core::config::{ClusterConfig, Fencing, IssuanceConfig};
 use firedrill_core::issuance::window::Z;
 
 use crate::drill::{EngineLabel, RecordedRun};
@@ -93,7 +93,11 @@ fn timers(scenario: &Scenario) -> String {
 /// Who issues, and the times that decide when another node takes over.
 fn issuance(config: &IssuanceConfig) -> String {
     let ticks = |z: Z| span(z.duration());
-    let failover = if config.failover { "with failover" } else { "without failover" };
+    let failover = match (config.failover, config.fencing) {
+        (true, Fencing::Majority) => "with fenced failover",
+        (true, Fencing::None) => "with failover",
+        (false, _) => "without failover",
+    };
     format!(
         "issuer {} {failover}, pull {}, silence {}, check {}",
         config.issuer,

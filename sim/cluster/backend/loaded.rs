@@ -25,7 +25,7 @@ use crate::report::trace::Trace;
 use crate::scenario::engines::{EngineKind, Wire};
 use crate::scenario::model::{Step, StepIx};
 use crate::scenario::unobserved::needs_whole_node;
-use crate::scenario::{Document, LoadOptions, NamedEngine, Scenario, faults};
+use crate::scenario::{Document, LoadOptions, NamedEngine, Provenance, Scenario, faults};
 use crate::shrink::{self, Origin, ShrinkError, ShrinkLimits};
 use crate::why::Failing;
 use crate::{explain, report};
@@ -55,9 +55,10 @@ pub(super) fn read(
     settings: &Settings,
     recorded: Option<RunOptions>,
 ) -> Result<(Document, RunOptions), Halt> {
+    let provenance = if source.artifact.is_some() { Provenance::Artifact } else { Provenance::File };
     let read = |engine, wire| {
         let options = LoadOptions { engine, wire, oracles: &ORACLES };
-        Document::parse(&source.text, &source.path, &|path| source.include(path), options)
+        Document::parse_from(provenance, &source.text, &source.path, &|path| source.include(path), options)
     };
 
     // The event engine with an unspecified wire can express everything.

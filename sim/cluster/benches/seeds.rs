@@ -39,7 +39,7 @@ const FAMILIES: [Family; 2] = [
     Family {
         name: "six minutes of three nodes that issue",
         length: Duration::from_secs(360),
-        text: "[config.issuance]\nissuer = \"a\"\n",
+        text: "[config.issuance]\nissuer = \"a\"\nfailover = true\n",
     },
 ];
 

@@ -24,9 +24,12 @@ use crate::scenario::{Folding, LoadOptions};
 /// The settings of the shipped Kubernetes manifest.
 pub(super) static DEPLOYED: LazyLock<Scenario> = LazyLock::new(|| built_in(include_str!("deployed.toml")));
 
-/// A node on which issuance and netting are enabled, and nothing else is set.
-static DEFAULTS: LazyLock<Scenario> =
-    LazyLock::new(|| built_in("nodes.count = 1\nconfig.issuance.issuer = 'a'\nconfig.netting = {}"));
+/// Nodes on which issuance and netting are enabled, and nothing else is set. They have no failover.
+static DEFAULTS: LazyLock<Scenario> = LazyLock::new(|| with_issuance(""));
+/// The same with three eligible nodes, which turns on failover with fencing.
+static ELECTORATE: LazyLock<Scenario> = LazyLock::new(|| with_issuance("eligible = ['a', 'b', 'c']"));
+/// The same with failover, and so without fencing.
+static UNFENCED: LazyLock<Scenario> = LazyLock::new(|| with_issuance("failover = true"));
 
 const SAME_SETTINGS: Lack = "the same settings on all nodes";
 
@@ -56,6 +59,10 @@ fn built_in(text: &str) -> Scenario {
     let no_includes = |_: &Path| Err(io::Error::other("built-in settings include nothing"));
     Scenario::parse(text, Path::new("settings.toml"), &no_includes, options)
         .expect("the built-in settings are valid")
+}
+
+fn with_issuance(keys: &str) -> Scenario {
+    built_in(&format!("nodes.count = 3\nconfig.netting = {{}}\n[config.issuance]\nissuer = 'a'\n{keys}"))
 }
 
 pub(super) fn draw(
@@ -130,7 +137,7 @@ fn check_issuance(issuance: Option<&IssuanceConfig>, wanted: Issuing, nodes: usi
     let allows_fencing = nodes >= FENCED_NODES_MIN && wanted != Issuing::Unfenced;
 
     match is_fenced(issuance) {
-        _ if !issuance.failover && wanted != Issuing::None => Err("failover"),
+        _ if !issuance.failover && ![Issuing::None, Issuing::Always].contains(&wanted) => Err("failover"),
         true if !allows_fencing => Err("issuance without fencing"),
         false if wanted == Issuing::Fenced => Err("fencing"),
         true | false => Ok(()),
@@ -219,7 +226,15 @@ fn uniform(model: Host, origin: Origin, needs: &Needs, nodes: usize) -> (Templat
 }
 
 fn defaults(draw: &mut Draw, needs: &Needs, nodes: usize) -> (Template, Deployment) {
-    let mut model = DEFAULTS.hosts[0].clone();
+    let has_electorate = nodes >= FENCED_NODES_MIN;
+    let file = match needs.issuance {
+        Issuing::Fenced => &ELECTORATE,
+        Issuing::Any | Issuing::Always if has_electorate && draw.one_in(2) => &ELECTORATE,
+        Issuing::Any | Issuing::Unfenced => &UNFENCED,
+        Issuing::Always | Issuing::None => &DEFAULTS,
+    };
+
+    let mut model = file.hosts[0].clone();
     if needs.issuance == Issuing::None {
         model.issuance = None;
     }
@@ -227,12 +242,6 @@ fn defaults(draw: &mut Draw, needs: &Needs, nodes: usize) -> (Template, Deployme
         model.netting = None;
     }
 
-    if let Some(issuance) = &mut model.issuance {
-        let may_be_fenced = needs.issuance == Issuing::Any && nodes >= FENCED_NODES_MIN;
-        if needs.issuance == Issuing::Fenced || (may_be_fenced && draw.one_in(2)) {
-            issuance.fencing = Fencing::Majority;
-        }
-    }
     if let Some(netting) = &mut model.netting {
         enable(netting, needs.netting, 2);
     }

@@ -82,6 +82,7 @@ fn issuance() -> IssuanceConfig {
         max_elapsed_per_seal: 8,
         catchup_max_z: 0,
         failover: true,
+        has_new_defaults: false,
         silence_z: Z(60),
         boot_grace_z: Z(40),
         check_z: Z(16),

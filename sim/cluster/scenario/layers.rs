@@ -10,11 +10,12 @@ use std::fmt::Write as _;
 use std::net::SocketAddr;
 
 use firedrill::file::{Files, Problem, at, misplaced};
-use firedrill_core::config::{Config, Layer, Origin, Place};
+use firedrill_core::config::{Config, IssuanceConfig, Layer, Origin, Place};
 use toml::de::{DeTable, DeValue};
 
 use super::catalog;
 use super::nodes::{Nodes, SECRET, address};
+use super::provenance::{DEFAULTS_OF_0_1_6, Provenance, is_recorded};
 
 /// Where a file says how single hosts are configured from their first restart on.
 pub(super) const RESTARTED: &str = "config_restarted";
@@ -70,11 +71,27 @@ pub(super) struct Layers<'d, 'f> {
     files: &'f Files,
     documents: &'f [DeTable<'d>],
     refined: Vec<Refined<'d>>,
+    /// Whether firedrill wrote the scenario, or a file that it includes.
+    is_recorded: bool,
 }
 
 impl<'d, 'f> Layers<'d, 'f> {
-    pub(super) fn new(files: &'f Files, documents: &'f [DeTable<'d>]) -> Self {
-        Self { files, documents, refined: refine(documents) }
+    pub(super) fn new(files: &'f Files, documents: &'f [DeTable<'d>], provenance: Provenance) -> Self {
+        let mut sources = files.files.iter().zip(documents);
+        let is_recorded = provenance == Provenance::Artifact
+            || sources.any(|(file, document)| is_recorded(&file.text, document));
+        Self { files, documents, refined: refine(documents), is_recorded }
+    }
+
+    /// Whether this host's `failover`, `fencing` or `fence_z` has a value that does not follow from other keys.
+    pub(super) fn fixes_issuance(&self, key: &str, name: &str) -> bool {
+        let sets = |table: &DeTable<'_>| {
+            let issuance = table.get("issuance").and_then(|issuance| issuance.get_ref().as_table());
+            issuance.is_some_and(|issuance| issuance.contains_key(key))
+        };
+        let mut tables =
+            self.refined.iter().flat_map(|tables| tables.common.iter().chain(tables.single.get(name)));
+        self.is_recorded || tables.any(sets)
     }
 
     /// Whether a file says anything in this section on this host.
@@ -111,6 +128,9 @@ impl<'d, 'f> Layers<'d, 'f> {
         let mut supplied = supplied(name, address(ix), seeds);
         if self.says("issuance", name) {
             supplied.push_str("[issuance]\nenabled = true\n");
+            if self.is_recorded {
+                supplied.push_str(DEFAULTS_OF_0_1_6);
+            }
         }
         if self.says("netting", name) {
             supplied.push_str("[netting]\nenabled = true\n");
@@ -143,12 +163,20 @@ impl<'d, 'f> Layers<'d, 'f> {
             layers.iter().zip(&from).flat_map(|(layer, file)| unsimulated_keys(layer.table, *file));
         let mut problems: Vec<Problem> = unsimulated.collect();
         match Config::from_layers(&layers, &BTreeMap::new()) {
-            Ok(config) if problems.is_empty() => return Ok(config),
+            Ok(mut config) if problems.is_empty() => {
+                config.issuance = config.issuance.map(without_older_peers);
+                return Ok(config);
+            }
             Ok(_) => {}
             Err(invalid) => problems.extend(invalid.into_iter().map(|problem| placed(problem, &from, name))),
         }
         Err(problems)
     }
+}
+
+/// A drill has no nodes of an earlier release, so a default and the same value written out are one configuration.
+pub(super) fn without_older_peers(config: IssuanceConfig) -> IssuanceConfig {
+    IssuanceConfig { has_new_defaults: false, ..config }
 }
 
 /// The keys of `[netting]` that simulated nodes do not read, each with what a scenario has instead.

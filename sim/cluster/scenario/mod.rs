@@ -47,6 +47,7 @@ pub mod model;
 mod netting;
 mod nodes;
 mod options;
+mod provenance;
 mod read;
 pub(crate) mod rollout;
 mod scene;
@@ -68,6 +69,7 @@ pub(crate) use folding::Folding;
 pub use model::Scenario;
 pub(crate) use nodes::{SECRET, Seeds, address, made_up};
 pub use options::LoadOptions;
+pub(crate) use provenance::Provenance;
 pub(crate) use sense::{before_genesis, impossible, strangers};
 pub(crate) use write::reread_issuance;
 
@@ -113,12 +115,23 @@ impl Document {
         resolver: &Resolver<'_>,
         options: LoadOptions,
     ) -> Result<Self, Report> {
+        Self::parse_from(Provenance::File, text, path, resolver, options)
+    }
+
+    /// As [`Document::parse`], for a text that may be part of an artifact.
+    pub(crate) fn parse_from(
+        provenance: Provenance,
+        text: &str,
+        path: &Path,
+        resolver: &Resolver<'_>,
+        options: LoadOptions,
+    ) -> Result<Self, Report> {
         let mut problems = Problems::default();
         let files = Files::gather(path, text.to_owned(), resolver, &mut problems);
         if !problems.is_empty() {
             return problems.finish(&files.files, None);
         }
         let documents = files.documents();
-        read::scenario(&files, &documents, options, problems)
+        read::scenario(&files, &documents, provenance, options, problems)
     }
 }

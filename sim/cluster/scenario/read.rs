@@ -15,6 +15,7 @@ use super::layers::Layers;
 use super::model::{Host, Scenario, Span, Step, Work, Workload};
 use super::nodes::Nodes;
 use super::options::LoadOptions;
+use super::provenance::Provenance;
 use super::scope::Scope;
 use super::write::put_in_order;
 use super::{faults, hosts, netting, rollout, sense, unobserved};
@@ -23,11 +24,12 @@ use super::{faults, hosts, netting, rollout, sense, unobserved};
 pub(super) fn scenario(
     files: &Files,
     documents: &[DeTable<'_>],
+    provenance: Provenance,
     options: LoadOptions,
     mut problems: Problems,
 ) -> Result<Document, Report> {
     let merged = files.merge(documents);
-    let scenario = read(&merged, files, documents, options, &mut problems);
+    let scenario = read(&merged, files, documents, provenance, options, &mut problems);
     problems.finish(&files.files, scenario)
 }
 
@@ -35,13 +37,14 @@ fn read(
     merged: &Table,
     files: &Files,
     documents: &[DeTable<'_>],
+    provenance: Provenance,
     options: LoadOptions,
     problems: &mut Problems,
 ) -> Option<Document> {
     let top = Fields::open(merged, catalog::TOP, "a scenario", merged.span, problems);
     let nodes = Nodes::read(&top, problems);
     size(&nodes, options, problems);
-    let layers = Layers::new(files, documents);
+    let layers = Layers::new(files, documents, provenance);
     let hosts = hosts::hosts(&nodes, &top, &layers, problems);
     let net = net(&top, problems);
     let tables = top.tables("step", problems);
@@ -70,7 +73,9 @@ fn read(
     scope.paid = Paid::by(&steps.steps);
     let expects = expects(&top, &scope, &steps.earliest, problems);
     if hosts.len() == nodes.names.len() {
-        if let Some(problem) = rollout::problem(&hosts, &steps.steps) {
+        if let Some(problem) = rollout::ambiguity(&hosts, &steps.steps, &layers)
+            .or_else(|| rollout::problem(&hosts, &steps.steps))
+        {
             problems.push(problem);
         }
         strangers(&top, &nodes, &hosts, problems);

@@ -8,9 +8,10 @@
 use std::collections::BTreeMap;
 
 use firedrill::file::{Entry, Problem, Table, Value, Written};
-use firedrill_core::config::{Config, Layer, Origin};
+use firedrill_core::config::{Config, Fencing, Layer, Origin};
 use toml::de::DeTable;
 
+use super::layers::Layers;
 use super::model::{Host, HostIx, Start, Step, Target};
 use super::write::settings;
 
@@ -185,4 +186,36 @@ fn has_reached(step: &Step, hosts: &[Host], ix: HostIx, next: Option<&Step>) -> 
 /// The first problem with the settings that restarts bring.
 pub(crate) fn problem(hosts: &[Host], steps: &[Step]) -> Option<Problem> {
     (0..hosts.len()).find_map(|ix| versions(hosts, HostIx(ix), steps).err()).map(|problem| *problem)
+}
+
+/// Refuses a restart whose settings would change a default of a real node. A drill lays them over the values that the defaults
+/// gave at the start, so it would keep those.
+pub(super) fn ambiguity(hosts: &[Host], steps: &[Step], layers: &Layers<'_, '_>) -> Option<Problem> {
+    let mut changes = steps.iter().filter_map(|step| {
+        let Value::Table(issuance) = &of(step)?.get("issuance")?.node.value else { return None };
+        Some(issuance)
+    });
+
+    changes.find_map(|over| {
+        let sets_any = |keys: &[&str]| keys.iter().any(|key| over.get(key).is_some());
+        let unfixed = hosts.iter().find_map(|host| {
+            let is_open = |key| over.get(key).is_none() && !layers.fixes_issuance(key, &host.name);
+            let is_fenced = host.issuance.as_ref()?.fencing == Fencing::Majority;
+
+            if is_open("failover") && sets_any(&["fencing", "eligible"]) {
+                Some("failover")
+            } else if is_open("fencing") && is_fenced && sets_any(&["failover"]) {
+                Some("fencing")
+            } else {
+                let may_be_fenced = is_fenced || sets_any(&["fencing"]);
+                (is_open("fence_z") && may_be_fenced && sets_any(&["silence_z", "probe_timeout_ms"]))
+                    .then_some("fence_z")
+            }
+        })?;
+
+        let message = format!("these settings could change the default of `issuance.{unfixed}`");
+        let mut problem = Problem::new(over.span, message, "these settings");
+        problem.help(format!("set `{unfixed}` here or in [config.issuance]"));
+        Some(problem)
+    })
 }

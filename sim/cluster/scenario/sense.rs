@@ -102,18 +102,20 @@ fn never_seals(fact: &Fact, hosts: &[Host]) -> Option<(String, String)> {
         return None;
     };
     let mut why = None;
+    let mut help = "write `never` instead of the window, or let the node issue: see [config.issuance]";
     for host in hosts.iter().filter(|host| host.id == *id) {
         why = match &host.issuance {
             None => Some("it takes no part in issuance".to_owned()),
             Some(config) if config.issuer == *id => return None,
             Some(config) if !config.failover => {
+                help = "write `never` instead of the window, or turn failover on in [config.issuance]: list three or more nodes \
+                        in `eligible`, or set failover = true, which was the default up to release 0.1.6";
                 Some(format!("`failover` is off, and the issuer is `{}`", config.issuer))
             }
             Some(config) if config.eligible.is_empty() || config.eligible.contains(id) => return None,
             Some(_) => Some("it is not in `eligible`".to_owned()),
         };
     }
-    let help = "write `never` instead of the window, or let the node issue: see [config.issuance]";
     Some((format!("`{id}` never seals: {}", why?), help.to_owned()))
 }
 

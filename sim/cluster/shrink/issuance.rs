@@ -23,7 +23,8 @@ pub(super) fn edits(scenario: &Scenario) -> Vec<Edit<Scenario>> {
     if scenario.hosts.iter().any(|host| host.restarted.is_some()) {
         edits.push(Box::new(|scenario| scenario.hosts.iter_mut().for_each(|host| host.restarted = None)));
     }
-    let optional = keys_of("issuance").filter(|key| key.default.is_some());
+    // Without `failover`, a drill would lose its elections, and fail for another reason if at all.
+    let optional = keys_of("issuance").filter(|key| !["issuer", "failover"].contains(&key.name));
     edits.extend(
         optional.map(|key| -> Edit<Scenario> { Box::new(move |scenario| plain(scenario, key.name)) }),
     );

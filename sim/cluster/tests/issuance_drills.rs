@@ -238,7 +238,7 @@ fn with_one_that_differs(odd: &str, key: &str, value: &str, fencing: &str) -> Sc
     let text = format!(
         "name = \"differs\"\nabout = \"One node of three has another value for a key.\"\ntime_limit = \"5min\"\n\
          [nodes]\nnames = [\"a\", \"b\", \"c\"]\n\
-         [config.issuance]\nissuer = \"a\"\neligible = [\"a\", \"b\", \"c\"]\nfencing = \"{fencing}\"\nsilence_z = 24\n\
+         [config.issuance]\nissuer = \"a\"\nfailover = true\neligible = [\"a\", \"b\", \"c\"]\nfencing = \"{fencing}\"\nsilence_z = 24\n\
          boot_grace_z = 8\ncheck_z = 4\npull_z = 4\nfence_z = 16\nprobe_timeout_ms = 1000\n\
          [config_for.{odd}.{section}]\n{key} = {value}\n{unfenced}\
          [[step]]\nat = \"60s\"\nisolate = \"a\"\nfor = \"60s\"\n\
@@ -284,7 +284,7 @@ fn a_successor_that_stops_at_any_stage_of_a_handover_issues_after_its_restart() 
     for stop_ms in [10_030, 10_130, 10_400, 10_750, 11_000, 12_000] {
         let text = format!(
             "name = 'stops'\nabout = 'The successor stops.'\ntime_limit = '30s'\n[nodes]\nnames = ['a', 'b']\n\
-             [config.issuance]\nissuer = 'a'\nsilence_z = 12\nboot_grace_z = 4\ncheck_z = 3\npull_z = 5\n\
+             [config.issuance]\nissuer = 'a'\nfailover = true\nsilence_z = 12\nboot_grace_z = 4\ncheck_z = 3\npull_z = 5\n\
              [[step]]\nat = '5s'\ndisk = {{ target = 'b', latency = '100ms' }}\n\
              [[step]]\nat = '10s'\nstop = 'a'\n\
              [[step]]\nat = '{stop_ms}ms'\nstop = 'b'\n\

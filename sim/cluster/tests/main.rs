@@ -14,6 +14,7 @@ mod netting_guards;
 mod oracles;
 mod replay;
 mod rollouts;
+mod scenario_defaults;
 mod scenario_reads;
 mod scenario_reports;
 mod scenario_schema;

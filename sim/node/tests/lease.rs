@@ -22,7 +22,7 @@ async fn works(
     working: Rc<RefCell<Working>>,
 ) -> turmoil::Result {
     let issuance = format!(
-        "[issuance]\nenabled = true\nissuer = 'a'\neligible = ['a', 'b', 'c']\nfencing = '{fencing}'\nfence_z = 4\n\
+        "[issuance]\nenabled = true\nissuer = 'a'\neligible = ['a', 'b', 'c']\nfailover = true\nfencing = '{fencing}'\nfence_z = 4\n\
          silence_z = 6\nboot_grace_z = 3\ncheck_z = 1\npull_z = 1\nprobe_timeout_ms = 500"
     );
     let node = store.open(&config(host, &issuance)).await?;

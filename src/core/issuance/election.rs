@@ -493,6 +493,8 @@ pub enum Unfit {
     Outvoted,
     /// It lacks rows that a peer has, or had.
     LacksRows,
+    /// It leaves the issuance to peers of release 0.1.6 until they are upgraded.
+    OlderPeers,
 }
 
 impl fmt::Display for Unfit {
@@ -507,6 +509,7 @@ impl fmt::Display for Unfit {
             Self::ClockBehindTip => "its clock is behind the tip",
             Self::Outvoted => "most nodes have other settings",
             Self::LacksRows => "it lacks rows that a peer has or had",
+            Self::OlderPeers => "it leaves the issuance to the nodes that are not upgraded yet",
         })
     }
 }

@@ -3,6 +3,9 @@
 //! They travel as text by key, with each request for rows. A key that only one of two versions knows is not compared,
 //! so a cluster can be upgraded node by node. `silence_z` travels with them unless it has its default, and may differ.
 //!
+//! Release 0.1.6 has other defaults for `failover` and `fencing`, and would stop sealing if most peers reported today's. A node
+//! with the new defaults therefore sends those two under keys that 0.1.6 does not know.
+//!
 //! Absent: what a node does about a difference; the machine decides that.
 //!
 //! Spec: src/core/spec/issuance.md, Settings that differ.
@@ -26,6 +29,10 @@ use crate::wire::message::{Measure, Sink};
 const NAMES_MAX: usize = 64;
 /// The key that travels and is not compared.
 const SILENCE: &str = "silence_z";
+/// The keys whose defaults changed after 0.1.6, each with the name under which a new default travels.
+const NEW_DEFAULTS: [(&str, &str); 2] = [("failover", "default_failover"), ("fencing", "default_fencing")];
+/// Sent by a node that has met a peer with the new defaults, to show that it compares them.
+const COMPARES_DEFAULTS: &str = "compares_defaults";
 
 /// The shared settings of one node: each key of `[issuance]` with its value, as people write it.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -84,7 +91,38 @@ impl Settings {
         if config.silence_z.0 != SILENCE_Z {
             settings.insert(String::from(SILENCE), config.silence_z.0.to_string());
         }
+        if config.has_new_defaults {
+            for (key, new_key) in NEW_DEFAULTS {
+                let value = settings.remove(key).expect("both keys travel");
+                settings.insert(String::from(new_key), value);
+            }
+        }
         Self(Arc::new(settings))
+    }
+
+    /// The value of a key, under whichever name it travels.
+    fn get(&self, key: &str) -> Option<&str> {
+        let as_default = || self.0.get(NEW_DEFAULTS.iter().find(|(old_key, _)| *old_key == key)?.1);
+        self.0.get(key).or_else(as_default).map(String::as_str)
+    }
+
+    /// Whether the node has the new defaults of `failover` and `fencing`.
+    pub(crate) fn has_new_defaults(&self) -> bool {
+        NEW_DEFAULTS.iter().any(|(_, new_key)| self.0.contains_key(*new_key))
+    }
+
+    /// Adds the sign that this node is later than 0.1.6.
+    pub(crate) fn announce_release(&mut self) {
+        if !self.0.contains_key(COMPARES_DEFAULTS) {
+            Arc::make_mut(&mut self.0).insert(String::from(COMPARES_DEFAULTS), String::from("true"));
+        }
+    }
+
+    /// Whether these may be the defaults of a node of 0.1.6: failover without fencing, and no sign of a later release.
+    pub(crate) fn has_old_defaults(&self) -> bool {
+        self.get("failover") == Some("true")
+            && self.get("fencing") == Some("none")
+            && !self.0.contains_key(COMPARES_DEFAULTS)
     }
 
     /// The `silence_z` of the node.
@@ -97,13 +135,12 @@ impl Settings {
         if self == peer {
             return Vec::new();
         }
-        let both = self.0.iter().filter_map(|(key, here)| Some((key, here, peer.0.get(key)?)));
-        both.filter(|(key, here, there)| here != there && *key != SILENCE)
-            .map(|(key, here, there)| Difference {
-                key: key.clone(),
-                here: here.clone(),
-                there: there.clone(),
-            })
+
+        let mut keys = Self::KEYS;
+        keys.sort_unstable();
+        let both = keys.into_iter().filter_map(|key| Some((key, self.get(key)?, peer.get(key)?)));
+        both.filter(|(_, here, there)| here != there)
+            .map(|(key, here, there)| Difference { key: key.into(), here: here.into(), there: there.into() })
             .collect()
     }
 
@@ -129,6 +166,11 @@ impl Settings {
 }
 
 impl Difference {
+    /// Whether the default of this key changed after 0.1.6.
+    pub(crate) fn is_in_new_default(&self) -> bool {
+        NEW_DEFAULTS.iter().any(|(key, _)| self.key == *key)
+    }
+
     /// What it means. The configured issuer matters only while no row names another.
     pub fn conflict(&self, issuer_matters: bool) -> Option<Conflict> {
         match self.key.as_str() {

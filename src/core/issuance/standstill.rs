@@ -44,6 +44,7 @@ impl Standstill {
                 "start the node that has the rows, or run `firedrilld --restore-rows` if they are in a copy; only if they are on no disk \
                  any more, POST /issuance/accept-loss here"
             }
+            Self::Unable(Unfit::OlderPeers) => "upgrade the remaining nodes, or see their /health",
             Self::NoMajority => "start and connect more than half of the nodes in issuance.eligible",
             Self::IssuerAway => {
                 "start and connect the node that issuance.issuer names; if it runs, see its /health"

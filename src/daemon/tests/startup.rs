@@ -160,7 +160,7 @@ fn the_file_and_the_environment_work_together() {
 #[test]
 fn failover_without_fencing_warns_of_two_issuers() {
     let fenced = [("FENCING", "majority"), ("ELIGIBLE", "a,b,c")];
-    for (settings, warns) in [(&[][..], true), (&[("FAILOVER", "false")], false), (&fenced, false)] {
+    for (settings, warns) in [(&[("FAILOVER", "true")][..], true), (&[], false), (&fenced, false)] {
         let mut command = firedrilld("two-issuers");
         command.envs(cluster_env("a", &[])).env("FIREDRILL_STORE__URL", "sqlite:rows.db");
         for (key, value) in [("ENABLED", "true"), ("ISSUER", "a")].iter().chain(settings) {
@@ -169,5 +169,32 @@ fn failover_without_fencing_warns_of_two_issuers() {
 
         let log = Daemon::spawn(command).log();
         assert_eq!(log.contains("partition gives two issuers"), warns, "{settings:?}: {log}");
+    }
+}
+
+#[test]
+fn a_check_tells_a_cluster_that_would_lose_its_failover() {
+    const SEED: (&str, &str) = ("CLUSTER__SEED_PEERS", "127.0.0.1:7001");
+    for (settings, is_told) in [
+        (&[SEED][..], true),
+        (&[("ISSUANCE__ELIGIBLE", "a,b")], true),
+        (&[("ISSUANCE__ELIGIBLE", "a,b,c"), ("ISSUANCE__FENCING", "none")], true),
+        (&[SEED, ("ISSUANCE__ELIGIBLE", "a,b,c")], false),
+        (&[SEED, ("ISSUANCE__ELIGIBLE", "a")], false),
+        (&[SEED, ("ISSUANCE__FAILOVER", "false")], false),
+        (&[SEED, ("ISSUANCE__FAILOVER", "true")], false),
+        (&[], false),
+    ] {
+        let mut command = firedrilld("lost-failover");
+        command.arg("--check").envs(cluster_env("a", &[]));
+        for (key, value) in [("ISSUANCE__ENABLED", "true"), ("ISSUANCE__ISSUER", "a")].iter().chain(settings)
+        {
+            command.env(format!("FIREDRILL_{key}"), value);
+        }
+
+        let output = command.output().unwrap();
+        let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+        assert!(output.status.success(), "{text}");
+        assert_eq!(text.contains("issuance stops while a is down"), is_told, "{settings:?}: {text}");
     }
 }

@@ -42,8 +42,9 @@ pub struct LeaseStatus {
 
 /// The lease at one epoch, which this node held when it got this value. Dropping it releases nothing.
 ///
-/// With `fencing = "majority"`, at most one node holds the lease at any instant, and a later holder has a higher epoch. Without
-/// fencing, each side of a partition can have a holder, even at the same epoch.
+/// With fencing, at most one node holds the lease at any instant, and a later holder has a higher epoch. Without failover, only the
+/// configured issuer ever holds it. With `failover = true` and no fencing, each side of a partition can have a holder, even at the same
+/// epoch.
 #[derive(Debug, Clone)]
 pub struct HeldLease {
     node: NodeHandle,
@@ -197,8 +198,8 @@ impl NodeHandle {
         let Role::Issuer(epoch) = issuance.role_at_last() else { return None };
 
         // Until a row has the epoch, a restart would forget it. Until the node has caught up, it may have a successor.
-        let is_sealed =
-            epoch.is_none() || epoch == issuance.spine().fold().lease.as_ref().map(|lease| lease.epoch);
+        let lease = issuance.spine().fold().lease.as_ref();
+        let is_sealed = epoch.is_none() || epoch == lease.map(|lease| lease.epoch);
         let now = state.clock.now();
         if !is_sealed || !issuance.is_caught_up() || !issuance.could_seal(now) {
             return None;
@@ -207,7 +208,10 @@ impl NodeHandle {
         let remaining = issuance
             .could_seal_until()
             .map_or(POLL_EVERY, |until| state.clock.timer(until.since(now.instant)));
-        Some((epoch.unwrap_or(Epoch(0)), remaining.clamp(Duration::from_millis(1), POLL_EVERY)))
+
+        // Rows have no epoch without failover, but a fencing token must not fall below those from a time with failover.
+        let own_epoch = lease.filter(|lease| lease.holder == *issuance.id()).map(|lease| lease.epoch);
+        Some((own_epoch.unwrap_or(Epoch(0)), remaining.clamp(Duration::from_millis(1), POLL_EVERY)))
     }
 
     /// Audits this node's rows up to a window, or all of them. Months of rows take seconds, on a blocking thread.

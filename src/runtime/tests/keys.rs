@@ -31,7 +31,7 @@ const BASE: &str = "
 fn other_value(key: &Key) -> String {
     let value = match key.kind {
         Kind::U64 { .. } => {
-            let unset = if key.name.ends_with("_ms") { 200_000 } else { 1 };
+            let unset = if key.name.ends_with("_ms") { 200_000 } else { 10 };
             return (key.default.map_or(unset, |value| value.parse::<u64>().unwrap()) + 1).to_string();
         }
         Kind::FilePath => return file("keys.secret", OTHER_SECRET),
@@ -46,7 +46,7 @@ fn other_value(key: &Key) -> String {
         Kind::Facts => "zone=north",
         Kind::StoreUrl => "sqlite:other.db",
         Kind::Decimal => "2",
-        Kind::Choice(words) => words.last().unwrap(),
+        Kind::Choice(words) => words.first().unwrap(),
     };
     value.to_owned()
 }

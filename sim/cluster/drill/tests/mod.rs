@@ -358,6 +358,7 @@ fn to_resume_an_issuance_that_nobody_paused_is_reported() {
     let body = r#"
         [config.issuance]
         issuer = "a"
+        failover = true
         [[step]]
         at = "1s"
         resume_issuance = "a"

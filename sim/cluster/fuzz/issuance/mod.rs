@@ -374,6 +374,7 @@ fn config(draw: &mut Draw, names: &[String], issuer: HostIx, theme: Theme) -> Is
         max_elapsed_per_seal: draw.pick(&[1, 8, 8, 8]),
         catchup_max_z: draw.pick(&[0, 0, 20, 1000]),
         failover: fenced || !draw.one_in(16),
+        has_new_defaults: false,
         silence_z: Z(silence),
         boot_grace_z: Z(draw.pick(&[1, 4, 8, 16])),
         check_z: Z(check),

@@ -301,11 +301,13 @@ impl Model {
     fn check_job(&self, at: Instant, host: HostIx, epoch: Epoch, core: &Node) -> Check {
         let holds = core.issuance().is_some_and(|issuance| {
             let Role::Issuer(own) = issuance.role_at_last() else { return false };
-            let sealed = issuance.spine().fold().lease.as_ref().map(|lease| lease.epoch);
+            let lease = issuance.spine().fold().lease.as_ref();
+            let sealed = lease.map(|lease| lease.epoch);
+            let last_held = sealed.filter(|_| lease.is_some_and(|lease| lease.holder == *issuance.id()));
             let needs_majority = issuance.config().fencing == Fencing::Majority;
             let may_seal =
                 !issuance.is_paused() && (!needs_majority || issuance.could_seal_until().is_some());
-            own.map_or(epoch == Epoch(0), |own| own == epoch && sealed == Some(epoch))
+            own.map_or(epoch == last_held.unwrap_or(Epoch(0)), |own| own == epoch && sealed == Some(epoch))
                 && issuance.is_caught_up()
                 && may_seal
         });

@@ -52,8 +52,10 @@ pub(crate) enum Issuing {
     None,
     Unfenced,
     Fenced,
-    /// With fencing or without.
+    /// Failover with fencing or without.
     Any,
+    /// With any failover, or without.
+    Always,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

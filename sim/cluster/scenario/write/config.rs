@@ -13,6 +13,7 @@ use firedrill_core::id::NodeId;
 
 use crate::scenario::folding::declared_facts;
 use crate::scenario::hosts::own_list;
+use crate::scenario::layers::without_older_peers;
 use crate::scenario::model::{Host, HostIx};
 use crate::scenario::nodes::{SECRET, Seeds, address};
 
@@ -150,7 +151,8 @@ impl Section {
 }
 
 /// Every key of an issuance, as it would be written in a file: single-line values only, so that they can be compared
-/// with the defaults of the production configuration.
+/// with the defaults of the production configuration. `failover`, `fencing` and `fence_z` have no fixed default, so a file always
+/// gets them.
 fn issuance(config: &IssuanceConfig) -> Entries {
     let IssuanceConfig {
         issuer,
@@ -160,6 +162,7 @@ fn issuance(config: &IssuanceConfig) -> Entries {
         max_elapsed_per_seal,
         catchup_max_z,
         failover,
+        has_new_defaults: _,
         silence_z,
         boot_grace_z,
         check_z,
@@ -285,7 +288,7 @@ pub(crate) fn reread_issuance(config: &IssuanceConfig, but: Option<&str>) -> Opt
     for (key, value) in issuance(config).iter().filter(|(key, _)| Some(*key) != but) {
         page.entry(key, value);
     }
-    Config::parse(&page.finish(), &BTreeMap::new()).ok()?.issuance
+    Config::parse(&page.finish(), &BTreeMap::new()).ok()?.issuance.map(without_older_peers)
 }
 
 /// Writes one key: once for all where most of those that have a value share it, and for each that has another.

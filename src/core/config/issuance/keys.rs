@@ -24,7 +24,7 @@ pub(in super::super) const ISSUER: Key = Key::new(
     Kind::Name,
     None,
     "a node id; required when enabled; one of `eligible`, unless that is empty; the same on every node",
-    "The initial issuer: the node that seals until a row records a lease. If `failover` is false, it is the \
+    "The initial issuer: the node that seals until a row records a lease. Without failover, it is the \
      only node that ever seals. Use the same id on every node: two nodes that both consider themselves the \
      first would both seal until they hear of each other.",
     Differing::Compared(
@@ -95,7 +95,7 @@ pub(in super::super) const CATCHUP_MAX_Z: Key = Key::new(
     "at most 40000000; 0 turns it off",
     "Lets one row cover up to this many windows, if that is more than `max_elapsed_per_seal`. The first row after an \
      outage may then cover windows that the former issuer had sealed but not yet passed on; the audit counts such \
-     windows once. Has no effect when `failover` is false.",
+     windows once. Has no effect without failover.",
     Differing::Free("Nodes may differ: the node that seals a row decides how much it covers."),
 );
 
@@ -103,10 +103,11 @@ pub(in super::super) const FAILOVER: Key = Key::new(
     "issuance",
     "failover",
     Kind::Bool,
-    Some("true"),
+    None,
     "true or false; the same on every node",
-    "Whether another node takes over when the issuer falls silent. If false, only `issuer` seals, rows carry no \
-     lease, and issuance stops while that node is down.",
+    "Whether another node takes over when the issuer falls silent. If this key is not set, failover is on exactly when \
+     `fencing` is, so that a network partition never gives two issuers. If false, only `issuer` seals, rows carry no lease, \
+     and issuance stops while that node is down. If true, fencing is off unless `fencing` is set too.",
     Differing::Compared(
         "Nodes compare this value, and a node that disagrees with most others does not seal.",
     ),
@@ -178,10 +179,10 @@ pub(in super::super) const ELIGIBLE: Key = Key::new(
     Kind::Names,
     Some("[]"),
     "node ids, each once; empty means every node; the same on every node",
-    "The nodes that may become issuer. With `fencing` \"majority\" they are also the electorate: name three or more, \
-     preferably an odd number, since an even number survives no more failures than the odd number below it. To \
-     change the electorate, stop every node, wait for `fence_z`, and start them with the new list: two lists at once \
-     would each have a majority.",
+    "The nodes that may become issuer. Listing three or more turns on failover with fencing, unless `failover` or `fencing` \
+     says otherwise. With fencing, these nodes are also the electorate: prefer an odd number, since an even number survives \
+     no more failures than the odd number below it. To change the electorate, stop every node, wait for `fence_z`, and start \
+     them with the new list: two lists at once would each have a majority.",
     Differing::Compared(
         "Nodes compare this value, and a node that disagrees with most others does not seal. With `fencing` \
          \"majority\", nodes with different lists do not vote for each other.",
@@ -192,11 +193,12 @@ pub(in super::super) const FENCING: Key = Key::new(
     "issuance",
     "fencing",
     Kind::Choice(&[FENCING_WORDS[0].0, FENCING_WORDS[1].0]),
-    Some("\"none\""),
+    None,
     "\"none\" or \"majority\", which needs failover, 3 eligible nodes and a fence_z within its bound",
-    "Whether an issuer needs the consent of a majority. With \"none\", every side of a network partition \
-     keeps issuing, and the rows of the losing side are set aside when it heals. With \"majority\", two \
-     nodes are never able to seal at the same moment, and a side without a majority issues nothing.",
+    "Whether an issuer needs the consent of a majority. With \"majority\", two nodes are never able to seal at the same \
+     moment, and a side of a network partition without a majority issues nothing. With \"none\" and `failover = true`, every \
+     side keeps issuing, and the rows of the losing side are superseded when it heals. If this key is not set, it is \
+     \"majority\" when `eligible` lists three or more nodes and `failover` is not set, and otherwise \"none\".",
     Differing::Compared(
         "Nodes compare this value, and a node that disagrees with most others does not seal. Exclusion is \
          guaranteed once every node has \"majority\".",
@@ -207,13 +209,14 @@ pub(in super::super) const FENCE_Z: Key = Key::new(
     "issuance",
     "fence_z",
     Kind::U64 { min: 1, max: PROMISE_Z_MAX },
-    Some("45"),
+    None,
     "from 1 to 111196; with fencing at most 0.8 x silence_z, and at least 2 x probe_timeout_ms",
     "Ticks for which an elector's promise to support one issuer lasts, when `fencing` is \"majority\". After \
      a restart, an elector makes no promises until the promises of its earlier boot have expired, or the \
      other electors have waived them. A promise must expire well before `silence_z`, or a successor waits \
      for promises to an issuer that is gone. A shorter value stops an isolated issuer sooner, and needs more \
-     frequent renewals.",
+     frequent renewals. If this key is not set, it is three quarters of `silence_z` (45 for the default of 60), or more if \
+     `probe_timeout_ms` needs that.",
     Differing::Free(
         "Nodes may differ: a promise lasts for the shorter of the elector's and the issuer's values.",
     ),

@@ -20,6 +20,8 @@ use crate::issuance::window::{Calendar, Z};
 const ELECTORS_MIN: usize = 3;
 /// A fence may last at most this much of the silence, in tenths.
 const FENCE_TENTHS_MAX: u64 = 8;
+/// The share of the silence that a fence lasts by default, in percent.
+const FENCE_PERCENT: u64 = 75;
 /// How many times the wait for an answer fits into a fence.
 const FENCE_PROBES_MIN: u64 = 2;
 
@@ -52,6 +54,9 @@ pub struct IssuanceConfig {
     pub catchup_max_z: u64,
     /// Whether another node takes over from a silent issuer.
     pub failover: bool,
+    /// Whether the settings leave `failover` and `fencing` to defaults that release 0.1.6 did not have. That release reads the
+    /// same settings as failover without fencing, so peers that have not been upgraded yet may be running that.
+    pub has_new_defaults: bool,
     /// Silence of the spine after which its holder may be replaced.
     pub silence_z: Z,
     /// Time after a start without elections.
@@ -125,8 +130,18 @@ const MAX_ELAPSED_PER_SEAL: u64 = 8;
 pub(crate) const SILENCE_Z: u64 = 60;
 const CHECK_Z: u64 = 16;
 const PULL_Z: u64 = 20;
-const FENCE_Z: u64 = 45;
 const PROBE_TIMEOUT_MS: u64 = 2000;
+
+/// Three quarters of the silence, unless the probes need more and the silence has room for it.
+fn default_fence_z(silence_z: u64, probe_timeout_ms: u64) -> u64 {
+    let longest = (silence_z * FENCE_TENTHS_MAX / 10).clamp(1, PROMISE_Z_MAX);
+    let usual = (silence_z * FENCE_PERCENT / 100).clamp(1, longest);
+    (usual..longest).find(|fence_z| outlasts_probes(*fence_z, probe_timeout_ms)).unwrap_or(longest)
+}
+
+fn outlasts_probes(fence_z: u64, probe_timeout_ms: u64) -> bool {
+    Z(fence_z).duration().as_millis() >= u128::from(probe_timeout_ms) * u128::from(FENCE_PROBES_MIN)
+}
 
 impl IssuanceDraft {
     pub(super) fn read(reader: &mut Reader<'_>) -> Self {
@@ -230,7 +245,7 @@ impl IssuanceDraft {
         let (rate, rate_at) = self.rate.effective(RATE)?;
         let (elapsed, _) = self.max_elapsed_per_seal.effective(MAX_ELAPSED_PER_SEAL)?;
         let (catchup, _) = self.catchup_max_z.effective(0)?;
-        let (failover, _) = self.failover.effective(true)?;
+        let (failover, _) = self.failover.effective(self.fenced_at().is_some())?;
         let most = elapsed_max(failover, elapsed, catchup);
         let Err(overflow) = rate.checked_mul(most) else { return None };
         Some(Problem {
@@ -284,11 +299,33 @@ impl IssuanceDraft {
         })
     }
 
+    /// The setting that turns fencing on, if any: `fencing` itself, or a long enough `eligible` where neither key is set.
     fn fenced_at(&self) -> Option<&Place> {
-        match &self.fencing {
-            Slot::Set(Fencing::Majority, place) => Some(place),
-            Slot::Set(Fencing::None, _) | Slot::Unset | Slot::Broken => None,
+        match (&self.fencing, &self.failover, &self.eligible) {
+            (Slot::Set(Fencing::Majority, place), _, _) => Some(place),
+            (Slot::Unset, Slot::Unset, Slot::Set(eligible, place)) if eligible.len() >= ELECTORS_MIN => {
+                Some(place)
+            }
+            _ => None,
         }
+    }
+
+    /// The value of `fence_z` and its place; `None` if a key that it follows from is unusable.
+    fn fence(&self) -> Option<(u64, Option<&Place>)> {
+        let (silence, _) = self.silence_z.effective(SILENCE_Z)?;
+        let (probe, _) = self.probe_timeout_ms.effective(PROBE_TIMEOUT_MS)?;
+        self.fence_z.effective(default_fence_z(silence, probe))
+    }
+
+    /// Adds to the advice about a fence why there is one, for a user who has not asked for it.
+    fn fence_help(&self, advice: String) -> Option<String> {
+        Some(match &self.fencing {
+            Slot::Unset => format!(
+                "{advice}; fencing is on because issuance.eligible lists {ELECTORS_MIN} or more nodes and issuance.failover \
+                 is not set"
+            ),
+            Slot::Set(..) | Slot::Broken => advice,
+        })
     }
 
     /// Without failover nobody succeeds the issuer, so a fence could only stop it.
@@ -327,36 +364,35 @@ impl IssuanceDraft {
 
     /// Promises to an issuer that is gone must have expired when its successor asks.
     fn check_fence(&self) -> Option<Problem> {
-        let fenced_at = self.fenced_at()?;
-        let (fence, fence_at) = self.fence_z.effective(FENCE_Z)?;
+        self.fenced_at()?;
+        let Slot::Set(fence, fence_at) = &self.fence_z else { return None };
         let (silence, silence_at) = self.silence_z.effective(SILENCE_Z)?;
-        if u128::from(fence) * 10 <= u128::from(silence) * u128::from(FENCE_TENTHS_MAX) {
-            return None;
-        }
-        let most = u128::from(silence) * u128::from(FENCE_TENTHS_MAX) / 10;
-        Some(Problem {
+
+        let most = silence * FENCE_TENTHS_MAX / 10;
+        (*fence > most).then(|| Problem {
             key: keys::FENCE_Z.path(),
-            place: fence_at.or(silence_at).unwrap_or(fenced_at).clone(),
+            place: fence_at.clone(),
             message: format!(
-                "issuance.fence_z is {fence} ({}), but at most 0.8 x silence_z = 0.8 x {silence} ({}) = {most} is \
+                "issuance.fence_z is {fence} ({fence_at}), but at most 0.8 x silence_z = 0.8 x {silence} ({}) = {most} is \
                  allowed: promises to an issuer that is gone must expire before its successor asks",
-                Provenance(fence_at),
                 Provenance(silence_at),
             ),
-            help: Some(format!("lower fence_z to {most} or less, or raise silence_z")),
+            help: self.fence_help(format!("lower fence_z to {most} or less, or raise silence_z")),
         })
     }
 
     /// Promises must last until the election round that follows them is over, with as much time to spare.
     fn check_fence_and_probe(&self) -> Option<Problem> {
         let fenced_at = self.fenced_at()?;
-        let (fence, fence_at) = self.fence_z.effective(FENCE_Z)?;
+        let (fence, fence_at) = self.fence()?;
         let (probe, probe_at) = self.probe_timeout_ms.effective(PROBE_TIMEOUT_MS)?;
-        let holds = Z(fence).duration().as_millis();
-        let needed = u128::from(probe) * u128::from(FENCE_PROBES_MIN);
-        if holds >= needed {
+        if outlasts_probes(fence, probe) {
             return None;
         }
+
+        let holds = Z(fence).duration().as_millis();
+        let needed = probe * FENCE_PROBES_MIN;
+        let too_short = if fence_at.is_some() { "fence_z" } else { "silence_z, from which fence_z follows" };
         Some(Problem {
             key: keys::FENCE_Z.path(),
             place: fence_at.or(probe_at).unwrap_or(fenced_at).clone(),
@@ -367,12 +403,17 @@ impl IssuanceDraft {
                 Provenance(fence_at),
                 Provenance(probe_at),
             ),
-            help: Some(String::from("raise fence_z, or lower probe_timeout_ms")),
+            help: self.fence_help(format!("raise {too_short}, or lower probe_timeout_ms")),
         })
     }
 
     /// The section, unless it is off.
     pub(super) fn finish(self) -> Option<IssuanceConfig> {
+        let is_fenced = self.fenced_at().is_some();
+        let asks_for_fencing = matches!(self.fencing, Slot::Set(Fencing::Majority, _));
+        let has_new_defaults = matches!(self.failover, Slot::Unset) && !asks_for_fencing;
+        let (fence_z, _) = self.fence()?;
+
         let (true, Some(issuer)) = (self.enabled.or(false), self.issuer.some()) else { return None };
         Some(IssuanceConfig {
             issuer,
@@ -381,15 +422,17 @@ impl IssuanceDraft {
             genesis_ms: self.genesis_ms.or(0),
             max_elapsed_per_seal: self.max_elapsed_per_seal.or(MAX_ELAPSED_PER_SEAL),
             catchup_max_z: self.catchup_max_z.or(0),
-            failover: self.failover.or(true),
+            // Failover without a fence allows two issuers, so a user has to ask for it.
+            failover: self.failover.or(is_fenced),
+            has_new_defaults,
             silence_z: Z(self.silence_z.or(SILENCE_Z)),
             boot_grace_z: Z(self.boot_grace_z.or(40)),
             check_z: Z(self.check_z.or(CHECK_Z)),
             pull_z: Z(self.pull_z.or(PULL_Z)),
             probe_timeout_ms: self.probe_timeout_ms.or(PROBE_TIMEOUT_MS),
             eligible: self.eligible.or(BTreeSet::new()),
-            fencing: self.fencing.or(Fencing::None),
-            fence_z: Z(self.fence_z.or(FENCE_Z)),
+            fencing: if is_fenced { Fencing::Majority } else { Fencing::None },
+            fence_z: Z(fence_z),
             detail_z: Z(self.detail_z.or(5000)),
         })
     }

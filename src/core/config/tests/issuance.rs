@@ -18,7 +18,48 @@ fn the_defaults_of_issuance_are_those_that_its_keys_name() {
     let config = parse(&issuance(&written_out)).unwrap().issuance.unwrap();
     assert_eq!(Some(&config), parse(&issuance("")).unwrap().issuance.as_ref());
     assert_eq!((config.silence_z, config.rate.to_string()), (Z(60), "0.999999999999".into()));
-    assert!(config.eligible.is_empty() && config.failover && config.fencing == Fencing::None);
+    assert!(config.eligible.is_empty());
+}
+
+#[test]
+fn only_an_explicit_failover_can_be_without_a_fence() {
+    const TWO: &str = "eligible = ['a', 'b']";
+    const THREE: &str = "eligible = ['a', 'b', 'c']";
+    for (eligible, keys, failover, fencing, has_new_defaults) in [
+        ("", "", false, Fencing::None, true),
+        (TWO, "", false, Fencing::None, true),
+        (THREE, "", true, Fencing::Majority, true),
+        (THREE, "fencing = 'none'", false, Fencing::None, true),
+        (THREE, "fencing = 'majority'", true, Fencing::Majority, false),
+        (THREE, "failover = false", false, Fencing::None, false),
+        (THREE, "failover = true", true, Fencing::None, false),
+        ("", "failover = true", true, Fencing::None, false),
+        (THREE, "failover = true\nfencing = 'majority'", true, Fencing::Majority, false),
+    ] {
+        let config = parse(&issuance(&format!("{eligible}\n{keys}"))).unwrap().issuance.unwrap();
+        let read = (config.failover, config.fencing, config.has_new_defaults);
+        assert_eq!(read, (failover, fencing, has_new_defaults), "{eligible} {keys}");
+    }
+}
+
+#[test]
+fn the_default_fence_follows_from_the_silence_and_the_probes() {
+    let read =
+        |lines: &str| issuance(&format!("eligible = ['a', 'b', 'c']\npull_z = 1\ncheck_z = 1\n{lines}"));
+    let fence_z = |lines: &str| parse(&read(lines)).unwrap().issuance.unwrap().fence_z.0;
+    assert_eq!(
+        ["", "silence_z = 12", "silence_z = 8", "silence_z = 40000000"].map(fence_z),
+        [45, 9, 6, 111_196]
+    );
+    assert_eq!(fence_z("silence_z = 57\nprobe_timeout_ms = 17482"), 45);
+
+    let problem = problem(&read("silence_z = 7"));
+    let help = problem.help.unwrap();
+    assert!(
+        help.starts_with("raise silence_z, from which fence_z follows, or lower probe_timeout_ms"),
+        "{help}"
+    );
+    assert!(help.contains("fencing is on because issuance.eligible lists 3 or more nodes"), "{help}");
 }
 
 #[test]
@@ -93,7 +134,7 @@ fn a_fence_runs_out_well_before_the_silence() {
     let fenced = "fencing = 'majority'\neligible = ['a', 'b', 'c']\n";
     let accepts = |lines: &str| parse(&issuance(&format!("{fenced}{lines}"))).is_ok();
     assert!(accepts("fence_z = 48") && !accepts("fence_z = 49"));
-    assert!(accepts("silence_z = 57") && !accepts("silence_z = 56"));
+    assert!(accepts("fence_z = 45\nsilence_z = 57") && !accepts("fence_z = 45\nsilence_z = 56"));
     let problem = problem(&issuance(&format!("{fenced}fence_z = 49")));
     assert_eq!((problem.key.as_str(), line(&problem.place)), ("issuance.fence_z", 7));
     assert!(problem.message.contains("at most 0.8 x silence_z = 0.8 x 60 (the default) = 48"), "{problem}");
@@ -106,7 +147,7 @@ fn a_fence_outlasts_the_questions_that_follow_a_promise() {
     let accepts = |lines: &str| parse(&issuance(&format!("{fenced}{lines}"))).is_ok();
     // A tick lasts 777 ms.
     assert!(accepts("fence_z = 6") && !accepts("fence_z = 5"));
-    assert!(accepts("probe_timeout_ms = 17482") && !accepts("probe_timeout_ms = 17483"));
+    assert!(accepts("probe_timeout_ms = 18648") && !accepts("probe_timeout_ms = 18649"));
     let problem = problem(&issuance(&format!("{fenced}fence_z = 5")));
     assert_eq!((problem.key.as_str(), line(&problem.place)), ("issuance.fence_z", 7));
     assert!(problem.message.contains("2 x probe_timeout_ms = 2 x 2000 (the default) = 4000 ms"), "{problem}");
@@ -147,7 +188,8 @@ fn a_rate_is_an_exact_positive_decimal() {
 
 #[test]
 fn a_row_that_covers_the_most_windows_fits_an_amount() {
-    let problem = problem(&issuance("rate = '340282366920938463463374607'\ncatchup_max_z = 9"));
+    let problem =
+        problem(&issuance("rate = '340282366920938463463374607'\ncatchup_max_z = 9\nfailover = true"));
     assert_eq!((problem.key.as_str(), line(&problem.place)), ("issuance.rate", 5));
     assert!(problem.message.contains("times the 9 windows"), "{problem}");
     let one = "rate = '340282366920938463463374607'\nmax_elapsed_per_seal = 1";

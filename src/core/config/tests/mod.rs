@@ -56,7 +56,7 @@ fn addr(text: &str) -> SocketAddr {
     text.parse().unwrap()
 }
 
-/// A value for each key that differs from its default, failover's apart: as TOML and as a variable.
+/// A value for each key that differs from its default: as TOML and as a variable.
 const VALUES: &[(&str, &str, &str)] = &[
     ("cluster.enabled", "true", "true"),
     ("cluster.secret", "\"correct horse battery\"", "correct horse battery"),
@@ -192,6 +192,7 @@ fn expected() -> Config {
             max_elapsed_per_seal: 9,
             catchup_max_z: 100,
             failover: true,
+            has_new_defaults: false,
             silence_z: Z(70),
             boot_grace_z: Z(41),
             check_z: Z(17),

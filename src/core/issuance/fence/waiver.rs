@@ -56,6 +56,11 @@ impl Elector {
         Some(Reply { round, electorate: self.electorate.digest(), verdict: Verdict::Starting, lasts_us })
     }
 
+    /// Counts another elector as having waived, because it is known to rely on no promise.
+    pub(crate) fn assume_waiver(&mut self, from: &NodeId) {
+        self.waived.insert(from.clone());
+    }
+
     /// Whether a request is a waiver for this boot.
     pub(crate) fn is_waiver(&self, request: &Request) -> bool {
         request.kind == Kind::Release && Some(request.round) == self.notice_round

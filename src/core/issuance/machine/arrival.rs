@@ -48,7 +48,8 @@ impl Issuance {
         if let Some(met_at) = self.arrival.met_at.filter(|_| !self.arrival.acquainted) {
             let long_ago = self.spine.fold().tip.map(|tip| self.calendar.starts_at(tip).before(hearing));
             self.arrival.acquainted = now.since(met_at) >= hearing || long_ago.is_some_and(knows_all);
-            self.stirred |= self.arrival.acquainted && self.held_epoch().is_some();
+            self.stirred |=
+                self.arrival.acquainted && (self.held_epoch().is_some() || self.has_foreign_lease());
         }
         let Arrival { met_at, acquainted, informed, .. } = self.arrival;
         let informed = informed || (acquainted && self.pulls.complete(self.live.intersection(&self.issuing)));
@@ -68,8 +69,15 @@ impl Issuance {
     /// Whether this node holds the lease by the rows of an earlier boot, and a successor may be up that it has not heard yet. With a
     /// fence, the electors know of that one.
     pub(super) fn may_have_successor(&self, now: Instant) -> bool {
-        let returns = self.is_returning_holder(now) && self.config.failover && self.fence.is_none();
+        // During an upgrade from 0.1.6, peers have failover although this node has none.
+        let peers_fail_over = self.config.failover || self.config.has_new_defaults;
+        let returns = self.is_returning_holder(now) && peers_fail_over && self.fence.is_none();
         returns && !self.arrival.acquainted && self.turned_off != Some(Guard::ReturnWaits)
+    }
+
+    /// Whether every member that is up has been in view, or has had the whole boot grace to appear.
+    pub(super) fn knows_who_is_up(&self, now: Instant) -> bool {
+        self.arrival.acquainted || !self.in_grace(now)
     }
 
     fn is_returning_holder(&self, now: Instant) -> bool {

@@ -21,7 +21,8 @@ impl Issuance {
         let mut view = SealView {
             me: &self.me,
             configured: &self.config.issuer,
-            failover: self.config.failover,
+            // The row that reclaims a lease follows the rules of failover.
+            failover: self.config.failover || self.has_foreign_lease(),
             fold: self.spine.fold(),
             own_tip: self.spine.own_tip().max(sealing),
             promoted: self.promoted,
@@ -33,7 +34,7 @@ impl Issuance {
             clock: self.clock(now),
             outvoted: self.is_outvoted(now.instant),
             in_flight: sealing.is_some(),
-            paused: self.paused || self.has_retired(),
+            paused: self.paused || self.has_retired() || self.yields(),
             fence_held: true,
         };
         if let Some(fence) = &self.fence {

@@ -21,6 +21,7 @@ mod settings;
 mod sync;
 #[cfg(test)]
 mod tests;
+mod upgrade;
 mod view;
 
 use alloc::collections::{BTreeMap, BTreeSet};
@@ -30,6 +31,7 @@ use serde::{Deserialize, Serialize};
 
 use self::arrival::Arrival;
 use self::handover::{Resignation, Stage};
+use self::upgrade::OldPeer;
 use super::election::{Answer, Decision, Electorate, Round};
 use super::event::IssuanceEvent;
 use super::fence::{Claimant, Elector, Intent, PromiseRecord};
@@ -149,6 +151,8 @@ pub struct Issuance {
     settings_bytes: usize,
     /// How peers heard since this boot are configured differently, for those that reported it.
     differing: BTreeMap<NodeId, Vec<Difference>>,
+    /// Of these, the ones that run on the defaults of 0.1.6, while this node has the new ones.
+    old_peers: BTreeMap<NodeId, OldPeer>,
 
     /// Up to which window old rows are joined.
     condensed: Window,
@@ -337,6 +341,7 @@ impl Issuance {
             settings_bytes: settings.escaped_bytes(),
             settings,
             differing: BTreeMap::new(),
+            old_peers: BTreeMap::new(),
             condensed: Window(0),
             tip: fold.tip,
             lease: fold.lease.clone(),
@@ -377,6 +382,7 @@ impl Issuance {
         self.stirred = true;
         self.company_since = None;
         self.pulls.joined(peer);
+        self.set_old_peer(peer, OldPeer::Active);
         self.returned(peer);
     }
 
@@ -490,6 +496,7 @@ impl Issuance {
         self.pull_due(now.instant);
         self.forgo_tail(now);
         self.watch_missing();
+        self.follow_upgrade(now);
         self.poll(now);
         self.ask_electors(now);
         self.seal(now);

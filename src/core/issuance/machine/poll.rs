@@ -4,10 +4,11 @@ use alloc::collections::{BTreeMap, BTreeSet};
 
 use super::Issuance;
 use super::handover::UNASKED;
+use super::upgrade::OldPeer;
 use crate::id::NodeId;
 use crate::issuance::election::{Answer, Ballot, Condition, Consent, Decision, Field, Outcome, Round};
 use crate::issuance::event::IssuanceEvent;
-use crate::issuance::fence::{Handled, Intent, PromiseRecord, Reply, Request, Verdict};
+use crate::issuance::fence::{Handled, Intent, Kind, PromiseRecord, Reply, Request, Verdict};
 use crate::issuance::message::{Probe, Standing};
 use crate::issuance::seal::Role;
 use crate::issuance::window::Epoch;
@@ -30,7 +31,7 @@ impl Issuance {
         let begins = self.spine.fold().is_empty() && self.config.issuer == self.me;
         let ready = condition.is_holder || begins || !self.is_too_new(now.instant);
         Answer {
-            fit: condition.fitness().is_ok() && ready && !self.has_retired(),
+            fit: condition.fitness().is_ok() && ready && !self.has_retired() && !self.yields(),
             tip: self.spine.durable_tip(),
             epoch: self.spine.durable_epoch(),
             wall: now.wall,
@@ -47,6 +48,7 @@ impl Issuance {
             return;
         }
         if standing.round == UNASKED && !standing.fit {
+            self.set_old_peer(from, OldPeer::Inactive);
             return self.resigned(now.instant, from);
         }
         answer.fit &= !self.seals_the_future(Now { instant: now.instant, wall: answer.wall });
@@ -155,7 +157,7 @@ impl Issuance {
         now.since(self.awake_since) < self.spans.grace
     }
 
-    fn decided(&mut self, decision: Decision) {
+    pub(super) fn decided(&mut self, decision: Decision) {
         self.metrics.decided(&decision);
         if let Decision::Promote { epoch } = decision {
             self.promoted = Some(epoch);
@@ -209,7 +211,7 @@ impl Issuance {
             sealed: self.sealed_at.is_some(),
             unsealed_for: now.instant.since(self.sealed_at.unwrap_or(self.booted_at)),
             silence_max: self.spans.silence,
-            paused: self.paused || self.has_retired(),
+            paused: self.paused || self.has_retired() || self.yields(),
             disk_works: self.writer.works(now.instant, self.spans.check),
             clock: self.clock(now),
             outvoted: self.is_outvoted(now.instant),
@@ -290,6 +292,11 @@ impl Issuance {
     pub(crate) fn claimed(&mut self, now: Now, from: &NodeId, request: &Request) {
         self.takes_part(from);
         self.stirred = true;
+        // A promise given now would still bind this elector when the last old peer resigns.
+        if request.kind != Kind::Release && self.yields() {
+            return;
+        }
+
         let Some(fence) = &mut self.fence else { return };
         let is_news =
             fence.elector.is_waiver(request) && fence.elector.awaited(now.instant).any(|id| id == from);

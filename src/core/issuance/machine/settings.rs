@@ -20,7 +20,11 @@ impl Issuance {
     /// A peer reported its configuration, or is of a version that does not.
     pub(super) fn compare(&mut self, peer: &NodeId, theirs: Option<&Settings>) {
         let Some(theirs) = theirs.filter(|_| self.heard.contains(peer)) else { return };
-        let differences = self.settings.differences(theirs);
+        let mut differences = self.settings.differences(theirs);
+        if self.note_release(peer, theirs) {
+            // The same file gives these differences, and they end with the upgrade.
+            differences.retain(|difference| !difference.is_in_new_default());
+        }
         if self.differing.get(peer) == Some(&differences) {
             return;
         }
@@ -36,6 +40,7 @@ impl Issuance {
     /// A peer said goodbye, so it seals nothing beside this node. It reports its settings again when it returns.
     pub(super) fn forget_settings(&mut self, peer: &NodeId) {
         self.differing.remove(peer);
+        self.old_peers.remove(peer);
         self.count_differing();
     }
 

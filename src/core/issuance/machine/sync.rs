@@ -78,6 +78,7 @@ impl Issuance {
         let (wall, agreed) = (now.wall.into(), self.agreement_for(now, silence).map(Into::into));
         let page = Page { round: pull.round, more, wall, agreed, rows, heads, settings };
         self.send(from, Message::Page(Arc::new(page)));
+        self.resign_to_old_peer(now, from);
     }
 
     /// The ends of the streams in a range that continue after these cursors, on this disk or on one that was reported
@@ -196,7 +197,7 @@ impl Issuance {
     }
 
     /// Whether every peer in view that takes part has sent everything that it has.
-    fn is_everything_told(&self) -> bool {
+    pub(super) fn is_everything_told(&self) -> bool {
         let mut peers = self.live.intersection(&self.issuing).peekable();
         peers.peek().is_none() || self.pulls.complete(peers)
     }

@@ -7,6 +7,7 @@ mod deploys;
 mod elections;
 mod pulls;
 mod settings;
+mod upgrade;
 
 use alloc::sync::Arc;
 use alloc::vec;
@@ -41,6 +42,7 @@ fn config() -> IssuanceConfig {
         max_elapsed_per_seal: 8,
         catchup_max_z: 0,
         failover: true,
+        has_new_defaults: false,
         silence_z: Z(60),
         boot_grace_z: Z(40),
         check_z: Z(16),

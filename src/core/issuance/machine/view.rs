@@ -206,6 +206,7 @@ impl Issuance {
         let may_issue = is_issuer || (self.config.failover && self.electorate.includes(&self.me));
         let is_empty = self.spine.fold().is_empty();
         Some(match (self.able(), &self.decision) {
+            _ if self.yields() => Standstill::Unable(Unfit::OlderPeers),
             _ if !is_issuer && (is_empty || !self.config.failover) => Standstill::IssuerAway,
             _ if !may_issue => Standstill::Elsewhere,
             (Err(unfit), _) => Standstill::Unable(unfit),
@@ -257,7 +258,7 @@ impl Issuance {
     /// # Errors
     /// Why not.
     pub fn able(&self) -> Fitness {
-        self.condition(self.at).able()
+        if self.yields() && !self.paused { Err(Unfit::OlderPeers) } else { self.condition(self.at).able() }
     }
 
     /// How far its wall clock was ahead of the present, at the last handled instant; none if nothing confirmed a time.

@@ -25,7 +25,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         name: "issuer_seals_each_window",
         claim: "A healthy issuer seals every window as it begins.",
         source: SEAL,
-        needs: Needs::issuance(1..=4, Issuing::Any),
+        needs: Needs::issuance(1..=4, Issuing::Always),
         situation: run_undisturbed,
         check: Check::Every(Timed {
             formula: "W + 10 ms",
@@ -37,7 +37,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         name: "lone_issuer_starts",
         claim: "A single node seals after its boot grace, at its first start and after a restart.",
         source: SEAL,
-        needs: Needs::issuance(1..=1, Issuing::Unfenced),
+        needs: Needs::issuance(1..=1, Issuing::Always),
         situation: restart_lone_issuer,
         check: Check::Within(Timed {
             formula: "`boot_grace_z` + W",
@@ -49,7 +49,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         name: "new_cluster_issues",
         claim: "A new cluster seals its first row once all nodes are up, with or without fencing.",
         source: NEW_FENCED,
-        needs: Needs::issuance(2..=5, Issuing::Any),
+        needs: Needs::issuance(2..=5, Issuing::Always),
         situation: |_| {},
         check: Check::Within(Timed {
             formula: "3 (p + L) + 2 `probe_timeout_ms` + W",
@@ -73,7 +73,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         name: "rows_replicate",
         claim: "A row reaches every connected node within one pull.",
         source: "src/core/spec/issuance.md, What partitions do",
-        needs: Needs::issuance(2..=5, Issuing::Any),
+        needs: Needs::issuance(2..=5, Issuing::Always),
         situation: run_undisturbed,
         check: Check::Within(Timed {
             formula: "`pull_z` + 2 L",
@@ -111,7 +111,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         name: "standstill_reported",
         claim: "A node reports a standstill once its tip has not risen for longer than a failover takes.",
         source: "src/core/spec/issuance.md, Standstill",
-        needs: Needs::issuance(1..=3, Issuing::Any),
+        needs: Needs::issuance(1..=3, Issuing::Always),
         situation: stand_still,
         check: Check::Within(Timed {
             formula: "max(`silence_z`, `boot_grace_z`) + `check_z` + `pull_z` + `probe_timeout_ms` + p",
@@ -145,7 +145,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         name: "clock_ahead_seals_nothing",
         claim: "A node whose clock is more than `silence_z` ahead of the present does not seal.",
         source: "src/core/spec/issuance.md, Clocks that may seal",
-        needs: Needs::issuance(1..=3, Issuing::Any),
+        needs: Needs::issuance(1..=3, Issuing::Always),
         situation: step_clock_ahead,
         check: Check::Invariant {
             rule: "seals_by_sane_clock",
