@@ -146,6 +146,14 @@ tests:
         eval_time: 40m
         exp_samples: [{ labels: '{alertname="FiredrillOrphansNotSettled",instance="bad"}', value: 1 }]
   - input_series:
+      - { series: 'firedrill_netting_orphans{instance="bad"}', values: 1x40 }
+      - { series: 'firedrill_netting_orphans{instance="recovered"}', values: 1x5 0x35 }
+    interval: 1m
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples: [{ labels: '{alertname="FiredrillOrphans",instance="bad"}', value: 1 }]
+  - input_series:
       - { series: 'firedrill_netting_archive_failing{instance="bad"}', values: 1x40 }
       - { series: 'firedrill_netting_archive_failing{instance="recovered"}', values: 1x5 0x35 }
     interval: 1m

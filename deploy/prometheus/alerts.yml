@@ -198,6 +198,13 @@ groups:
         annotations:
           summary: "A session cannot be settled: {{ $labels.code }}."
           description: "Its money stays reserved. The log names the session."
+      - alert: FiredrillOrphans
+        expr: firedrill_netting_orphans > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "A node that is down has left sessions unsettled, and their money stays reserved."
+          description: "Start that node, or recover the sessions that GET /netting/orphans lists."
       - alert: FiredrillOrphansNotSettled
         expr: increase(firedrill_netting_orphans_failed_total[10m]) > 0
         for: 15m

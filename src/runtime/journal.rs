@@ -285,6 +285,11 @@ impl Journal {
                 let (orphans, failed) = (orphans.len(), failed.len());
                 if orphans == 0 {
                     debug!(%node, scanned, "swept");
+                } else if *settled == 0 && failed == 0 {
+                    let line = "sweep: found orphans, whose money stays reserved: start the node that wrote them, or list them with \
+                                GET /netting/orphans and POST /netting/sessions/ID/recover; netting.sweep.settle_older_than_ms \
+                                settles them automatically";
+                    warn_rarely!(warnings, now, "orphans", %node, scanned, orphans, "{line}");
                 } else {
                     warn!(%node, scanned, orphans, settled, failed, "sweep: found unsettled sessions");
                 }

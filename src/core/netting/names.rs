@@ -202,6 +202,11 @@ impl SessionId {
         Self(format!("sess:{scope}:{nonce:016x}-{n}").into())
     }
 
+    /// Whether the boot with this nonce has opened it.
+    pub(crate) fn is_of_boot(&self, nonce: u64) -> bool {
+        self.0.rsplit_once(':').is_some_and(|(_, last)| last.starts_with(&format!("{nonce:016x}-")))
+    }
+
     /// Whether it is a session of this scope.
     pub fn is_of(&self, scope: &Scope) -> bool {
         let before_nonce = self.0.rsplit_once(':').map(|(before, _)| before);

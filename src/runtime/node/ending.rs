@@ -64,8 +64,8 @@ pub(crate) async fn settle_all(cluster: &ClusterHandle, meter: &Meter, limit: Du
             sessions,
             first,
             in_time,
-            "netting: not settled, left as orphans: another node's sweep settles them, or POST \
-             /netting/sessions/ID/recover"
+            "netting: not settled, left as orphans: this node settles them when it starts again, or POST \
+             /netting/sessions/ID/recover on another node"
         );
     }
 }

@@ -119,7 +119,7 @@ pub enum Forwarded {
 }
 
 /// The labels of [`Request`], in the order of [`kind`].
-pub(super) const KINDS: [&str; 16] = [
+pub(super) const KINDS: [&str; 17] = [
     "open",
     "accept",
     "close",
@@ -136,6 +136,7 @@ pub(super) const KINDS: [&str; 16] = [
     "credit",
     "statement",
     "settled",
+    "list_own",
 ];
 
 const fn kind(request: &Request) -> usize {
@@ -156,6 +157,7 @@ const fn kind(request: &Request) -> usize {
         Request::Credit { .. } => 13,
         Request::Statement { .. } => 14,
         Request::Settled { .. } => 15,
+        Request::ListOwn { .. } => 16,
     }
 }
 

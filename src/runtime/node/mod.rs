@@ -74,7 +74,7 @@ pub const SETTLE_LIMIT: Duration = Duration::from_secs(5);
 
 /// A running node and its tasks. It dereferences to its [`NodeHandle`].
 ///
-/// End it with [`shutdown`](Self::shutdown). Dropping it is a crash: no money is lost, but its open sessions become orphans.
+/// End it with [`shutdown`](Self::shutdown). Dropping it is a crash: no money is lost, and the next start settles its open sessions.
 #[must_use = "dropping a node stops it"]
 pub struct Node {
     handle: NodeHandle,

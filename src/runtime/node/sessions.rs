@@ -217,7 +217,7 @@ impl NodeHandle {
         Ok(orphans)
     }
 
-    /// Runs the orphan sweep now. It settles sessions only if `netting.sweep.settle_older_than_ms` is set.
+    /// Runs the orphan sweep now. Without `netting.sweep.settle_older_than_ms`, it settles nothing, and lists sessions of any age.
     pub async fn sweep(&self) -> Result<SweepReport, CallError> {
         let Reply::Swept(report) = self.call(Call::Sweep).await? else { return Err(CONFUSED) };
         Ok(report)

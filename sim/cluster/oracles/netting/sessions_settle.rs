@@ -1,7 +1,8 @@
-//! Every session is eventually settled: by its writer, by the node that opens the next one of its scope, or by a sweep.
+//! Every session is eventually settled: by its writer or a later boot of that node, by the node that opens the next one of its scope,
+//! or by a sweep.
 //!
-//! A session whose journal was altered is set aside. Without sweeps, a session waits if both of those are gone, and so does
-//! one that its writer could not close because the request to open it arrived later: it is empty.
+//! A session whose journal was altered is set aside. If sweeps only report, a session waits while both of those nodes are down, and so
+//! does one that its writer could not close because the request to open it arrived later: it is empty.
 
 use firedrill_core::netting::store::Phase;
 use firedrill_core::netting::store::memory::LedgerState;
@@ -42,7 +43,11 @@ pub(super) fn settled(tracker: &MoneyTracker, world: &World, store: &LedgerState
             .into_iter()
             .flatten()
             .any(|(host, boot)| world.host(host).running().is_some_and(|running| running.boot == boot));
-        if (swept || lives && !held.is_late) && is_chained(store.entries_of(session)) {
+        let has_restarted = held.writer.is_some_and(|(host, boot)| {
+            let host = world.host(host);
+            host.facts.id == now.node && host.running().is_some_and(|running| running.boot != boot)
+        });
+        if (swept || has_restarted || lives && !held.is_late) && is_chained(store.entries_of(session)) {
             let who = held.writer.map_or("somebody", |(host, _)| world.name(host));
             return Err(Broken::new(
                 vec![who.to_owned()],

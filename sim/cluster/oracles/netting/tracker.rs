@@ -268,6 +268,7 @@ pub(super) fn session_of(request: &Request) -> Option<&SessionId> {
         | Request::ReplayOne { session, .. }
         | Request::Finish { session, .. } => Some(session),
         Request::ListUnsettled { .. }
+        | Request::ListOwn { .. }
         | Request::Reconcile
         | Request::Transfer(_)
         | Request::Credit { .. }
@@ -306,6 +307,7 @@ pub(super) fn posting<'a>(
         | Request::Journal { .. }
         | Request::Finish { .. }
         | Request::ListUnsettled { .. }
+        | Request::ListOwn { .. }
         | Request::Reconcile
         | Request::Balances(_)
         | Request::Statement { .. }

@@ -101,6 +101,8 @@ pub(super) struct Client {
 pub(super) struct Session {
     /// None once that boot has ended, or if it may not know that the session is open.
     pub(super) writer: Option<HostIx>,
+    /// The host that has opened it, in whichever boot.
+    pub(super) opener: HostIx,
     /// The node that has closed it by opening the next session of its scope, and when. None for the same reasons.
     pub(super) heir: Option<(HostIx, Instant)>,
     pub(super) opened_at: Instant,
@@ -515,6 +517,7 @@ impl Ledger {
                         session.clone(),
                         Session {
                             writer,
+                            opener: host,
                             heir: None,
                             opened_at: now,
                             newest_at: now,

@@ -90,7 +90,7 @@ pub(in super::super) const SHUTDOWN_SETTLE_MAX_MS: Key = Key {
     default: Some("40000"),
     rule: "from 1000 to 3600000",
     doc: "The longest time that a stopping node spends on settling its sessions. It gives up earlier after 5 s without progress. \
-          Let the supervisor wait 20 s longer than this before it kills the node. Sessions that remain are orphans.",
+          Let the supervisor wait 20 s longer than this before it kills the node. The node settles the remaining sessions when it starts again.",
     differing: Differing::Own,
 };
 
@@ -100,10 +100,10 @@ pub(in super::super) const SETTLE_OLDER_THAN_MS: Key = Key::new(
     Kind::U64 { min: 0, max: SPAN_MS_MAX },
     None,
     "at least 2 x epoch_max_age_ms, and at most 86400000",
-    "Settles a session whose newest movement is older than this, by the store's clock, on the assumption \
-     that its writer is gone. If this key is not set, sweeps only report such sessions, and no node sweeps \
-     automatically. Below twice `netting.epoch_max_age_ms`, it could settle a session that a live node is \
-     still filling.",
+    "Settles another node's session whose newest movement is older than this, by the store's clock, on the assumption that \
+     its writer is gone. If this key is not set, sweeps only report sessions that are older than twice \
+     `netting.epoch_max_age_ms`, and those wait until their writer starts again. A shorter value than that could settle a \
+     session that a live node is still filling.",
     Differing::Free("Nodes may differ: the shortest value decides when a session counts as abandoned."),
 );
 
@@ -124,7 +124,7 @@ pub(in super::super) const EVERY_MS: Key = Key::new(
     Kind::U64 { min: 100, max: SPAN_MS_MAX },
     Some("60000"),
     "from 100 to 86400000",
-    "Milliseconds between two sweeps of this node, once `settle_older_than_ms` is set.",
+    "Milliseconds between two sweeps of this node.",
     Differing::Free("Nodes may differ: each sweeps at its own pace."),
 );
 

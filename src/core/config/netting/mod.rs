@@ -61,12 +61,17 @@ impl NettingConfig {
     pub const fn epoch_max_age(&self) -> Duration {
         Duration::from_millis(self.epoch_max_age_ms)
     }
+
+    /// The age in milliseconds above which a session is reported as an orphan.
+    pub(crate) fn orphan_age_ms(&self) -> u64 {
+        self.sweep.settle_older_than_ms.unwrap_or(self.epoch_max_age_ms * EPOCHS_MIN)
+    }
 }
 
 /// `[netting.sweep]`, checked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SweepConfig {
-    /// The age above which a session is settled, in milliseconds of the store's clock; none settles nothing.
+    /// The age above which a session is settled, in milliseconds of the store's clock; none only reports orphans.
     pub settle_older_than_ms: Option<u64>,
     /// Most sessions of one sweep, at least 1.
     pub limit: u32,

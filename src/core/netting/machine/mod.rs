@@ -2,7 +2,7 @@
 //!
 //! The node writes the scopes that its
 //! [`Placement`] assigns to it. Each has a lane, in which movements wait. They go to the store in batches, one at a time, and the store's answer determines the reply. A lane's session is replaced within `epoch_max_age`,
-//! and the old one is settled. The sweep finds whatever another node, or an earlier boot, left unsettled.
+//! and the old one is settled. The node also settles what its earlier boots left, and the sweep finds what other nodes left.
 //!
 //! # Invariants
 //! - A call has exactly one reply.
@@ -22,6 +22,7 @@ mod batch;
 mod credit;
 mod invariants;
 mod lane;
+mod leftovers;
 mod settling;
 mod sweep;
 #[cfg(test)]
@@ -36,6 +37,7 @@ use self::batch::Batches;
 pub use self::credit::CREDIT_PAUSE;
 use self::credit::Credit;
 use self::lane::Lane;
+use self::leftovers::Leftovers;
 use self::settling::Settling;
 use self::sweep::Sweep;
 pub use self::sweep::{Failure, SweepReport};
@@ -213,7 +215,7 @@ pub enum NettingEvent {
         /// Why.
         why: NettingError,
     },
-    /// Orphans were looked after.
+    /// A sweep has ended. Without a bound, its orphans are only the sessions that are too old for a live writer.
     Swept(SweepReport),
     /// The configured account was credited with what was issued.
     Credited {
@@ -240,6 +242,8 @@ enum Asked {
     Settling(SessionId),
     /// The sweep looks.
     Listing,
+    /// The node looks for sessions of its earlier boots.
+    ListingOwn,
     /// What was issued is credited.
     Crediting,
     /// A call is answered as the store answers.
@@ -261,6 +265,7 @@ pub struct Netting {
     due: BTreeSet<(Instant, Scope)>,
     settling: Settling,
     sweep: Sweep,
+    leftovers: Leftovers,
     credit: Option<Credit>,
     /// Requests under way, with the time up to which their answer is waited for: both rise together.
     asks: BTreeMap<AskId, (Instant, Asked)>,
@@ -283,6 +288,7 @@ impl Netting {
             due: BTreeSet::new(),
             settling: Settling::default(),
             sweep: Sweep::new(config, now),
+            leftovers: Leftovers::new(now),
             credit: config.credit.clone().map(|to| Credit::new(to, now)),
             asks: BTreeMap::new(),
             next_ask: AskId(0),
@@ -328,7 +334,9 @@ impl Netting {
         let overdue = self.asks.first_key_value().map(|(_, (until, _))| *until);
         let due = self.due.first().map(|(at, _)| *at);
         let credit = self.credit.as_ref().map(Credit::next);
-        [overdue, due, self.settling.next_retry(), self.sweep.next(), credit].into_iter().flatten().min()
+        let timers =
+            [overdue, due, self.settling.next_retry(), self.sweep.next(), self.leftovers.next(), credit];
+        timers.into_iter().flatten().min()
     }
 
     /// Takes an input, and does all that follows from it.
@@ -344,6 +352,7 @@ impl Netting {
         self.give_up_waiting(now, out);
         self.sweep_if_due(now, out);
         self.run_settles(now, out);
+        self.finish_leftovers(now, out);
         self.confirm_lists(out);
     }
 
@@ -359,6 +368,7 @@ impl Netting {
             | Asked::Accepting(_)
             | Asked::Settling(_)
             | Asked::Listing
+            | Asked::ListingOwn
             | Asked::Crediting => None,
         });
         let unknown = plain.chain(self.settling.callers()).chain(self.sweep.into_callers());
@@ -402,6 +412,7 @@ impl Netting {
             Asked::Accepting(scope) => self.accepted(now, scope, answer, out),
             Asked::Settling(session) => self.settle_answered(now, &session, answer, out),
             Asked::Listing => self.listed(now, answer, out),
+            Asked::ListingOwn => self.listed_own(now, answer),
             Asked::Crediting => Self::credited(&answer, out),
             Asked::Plain(id) => reply(id, plain(answer), out),
         }

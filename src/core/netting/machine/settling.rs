@@ -1,6 +1,6 @@
 //! Settles under way: each session once, whoever wants it, a few at a time.
 
-use alloc::collections::{BTreeMap, VecDeque};
+use alloc::collections::{BTreeMap, BTreeSet, VecDeque};
 use alloc::vec::Vec;
 
 use super::{Asked, CallId, Netting, NettingEvent, NettingOutput, Reply, SETTLES_MAX, reply};
@@ -84,6 +84,15 @@ impl Settling {
         let running = self.running.keys().chain(self.waiting.iter().map(|wanted| &wanted.session));
         let all = running.chain(self.resting.iter().map(|(_, session)| session));
         all.filter(|session| session.is_of(scope)).max().cloned()
+    }
+
+    /// The sessions that this node keeps trying to settle.
+    pub(super) fn duties(&self) -> BTreeSet<&SessionId> {
+        let running = self.running.iter().map(|(session, running)| (session, &running.waiters));
+        let wanted = running.chain(self.waiting.iter().map(|wanted| (&wanted.session, &wanted.waiters)));
+
+        let own = wanted.filter(|(_, waiters)| waiters.contains(&Waiter::Nobody)).map(|(session, _)| session);
+        own.chain(self.resting.iter().map(|(_, session)| session)).collect()
     }
 
     /// How many have a request under way.

@@ -1,4 +1,4 @@
-//! The sweep: finds unsettled sessions, and settles those that are old enough.
+//! The sweep: finds and reports orphans, and settles them if it has a bound for their age.
 
 use alloc::collections::BTreeSet;
 use alloc::vec::Vec;
@@ -40,7 +40,7 @@ pub struct Failure {
 #[derive(Debug, Clone)]
 pub(super) struct Sweep {
     every: Duration,
-    /// Without a bound nothing is settled, and there are no automatic sweeps.
+    /// Without a bound nothing is settled.
     older_than_ms: Option<u64>,
     due_at: Instant,
     under_way: Option<UnderWay>,
@@ -67,7 +67,7 @@ impl Sweep {
 
     /// When the next one is due.
     pub(super) fn next(&self) -> Option<Instant> {
-        (self.older_than_ms.is_some() && self.under_way.is_none()).then_some(self.due_at)
+        self.under_way.is_none().then_some(self.due_at)
     }
 }
 
@@ -143,7 +143,7 @@ impl Netting {
     }
 
     fn end_sweep_if_done(&mut self, out: &mut Outbox<NettingOutput>) {
-        let Some(UnderWay { callers, report, .. }) =
+        let Some(UnderWay { callers, mut report, .. }) =
             self.sweep.under_way.take_if(|sweep| sweep.left.is_empty())
         else {
             return;
@@ -155,6 +155,9 @@ impl Netting {
         for id in callers {
             reply(id, Ok(Reply::Swept(report.clone())), out);
         }
+
+        // A caller sees every session with its age. Logs and metrics must not raise an alarm about those that are in use.
+        report.orphans.retain(|orphan| orphan.age_ms > self.config.orphan_age_ms());
         out.push(NettingOutput::Event(NettingEvent::Swept(report)));
     }
 }

@@ -1,6 +1,7 @@
 //! One node and a store that answers when it is told to; in `world`, two nodes and everything that goes wrong.
 
 mod batch;
+mod leftovers;
 mod world;
 
 use alloc::collections::BTreeMap;
@@ -64,9 +65,20 @@ struct Rig {
 
 impl Rig {
     fn new(bound: Option<u64>) -> Self {
+        Self::configured(&config(&["a"], bound))
+    }
+
+    /// A node whose only timers, for a day, are those of its sessions.
+    fn between_sweeps() -> Self {
+        let mut config = config(&["a"], None);
+        config.sweep.every_ms = 86_400_000;
+        Self::configured(&config)
+    }
+
+    fn configured(config: &NettingConfig) -> Self {
         let now = Instant::ZERO.after(SECOND);
         let mut rig = Self {
-            netting: netting("a", &config(&["a"], bound), 7, now),
+            netting: netting("a", config, 7, now),
             store: LedgerState::default(),
             now,
             asks: Vec::new(),
@@ -75,6 +87,8 @@ impl Rig {
             calls: 0,
         };
         rig.store.handle(rig.wall(), &Request::Transfer(pay("fund", "external:bank", "wallet:a", 100)));
+        rig.tell(NettingInput::Wake);
+        rig.answer_all();
         rig
     }
 
@@ -206,7 +220,7 @@ fn a_node_that_was_held_up_hands_nothing_to_a_session_whose_time_is_over() {
 
 #[test]
 fn a_session_takes_movements_though_its_opening_took_longer_than_it_may_be_old() {
-    let mut rig = Rig::new(None);
+    let mut rig = Rig::between_sweeps();
     // Below the patience with the store, above nothing else.
     rig.netting.config.epoch_max_age_ms = 1_000;
     rig.record("1", 1);
@@ -291,7 +305,7 @@ fn a_session_is_not_closed_while_its_opening_is_under_way() {
 
 #[test]
 fn a_session_that_may_be_open_and_that_nobody_wants_any_more_is_settled_in_time() {
-    let mut rig = Rig::new(None);
+    let mut rig = Rig::between_sweeps();
     rig.record("1", 1);
     let (id, request) = rig.asks.remove(0);
     let Request::Open { session, .. } = request.clone() else { panic!("{request:?}") };
@@ -302,7 +316,7 @@ fn a_session_that_may_be_open_and_that_nobody_wants_any_more_is_settled_in_time(
     rig.pass(EPOCH);
     rig.answer_all();
     assert_eq!(rig.store.sessions[&session].phase, Phase::Settled);
-    assert_eq!(rig.netting.next_wake(), None);
+    assert_eq!(rig.netting.next_wake(), rig.netting.sweep.next());
     // Whoever comes now gets another.
     let call = rig.record("1", 1);
     rig.answer_all();
@@ -311,7 +325,7 @@ fn a_session_that_may_be_open_and_that_nobody_wants_any_more_is_settled_in_time(
 
 #[test]
 fn a_session_is_exchanged_in_time_and_the_one_before_is_settled() {
-    let mut rig = Rig::new(None);
+    let mut rig = Rig::between_sweeps();
     rig.record("1", 60);
     rig.answer_all();
     assert_eq!(rig.netting.next_wake(), Some(rig.now.after(EPOCH)));

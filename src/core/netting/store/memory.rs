@@ -162,6 +162,10 @@ impl LedgerState {
             Request::ReplayOne { session, seq } => self.replay_one(now, session, *seq),
             Request::Finish { session, basis, chunks } => self.finish(now, session, *basis, *chunks),
             Request::ListUnsettled { limit, takes_turn } => self.list_unsettled(now, *limit, *takes_turn),
+            Request::ListOwn { node } => {
+                let own = self.in_turn().filter(|(_, session)| session.node == *node);
+                Answer::Unsettled(own.map(|(id, session)| unsettled(now, id, session)).collect())
+            }
             Request::Reconcile => self.reconcile(),
             Request::Transfer(movement) => self.transfer(now, movement),
             Request::Credit { account, currency, issued } => self.credit(now, account, currency, *issued),
@@ -354,21 +358,19 @@ impl LedgerState {
 
 /// Looking after what others left.
 impl LedgerState {
+    /// The unsettled sessions, by whose turn it is.
+    fn in_turn(&self) -> impl Iterator<Item = (&SessionId, &Session)> {
+        self.turns.iter().filter_map(|id| Some((id, self.sessions.get(id)?)))
+    }
+
     fn list_unsettled(&mut self, now: WallTime, limit: u32, takes_turn: bool) -> Answer {
         for id in &self.turns {
             if let Some(session) = self.sessions.get_mut(id) {
                 session.stamp = session.stamp.min(now);
             }
         }
-        let in_turn = self.turns.iter().filter_map(|id| Some((id, self.sessions.get(id)?)));
-        let listed: Vec<Unsettled> = in_turn
-            .take(usize::try_from(limit).unwrap_or(usize::MAX))
-            .map(|(id, session)| Unsettled {
-                session: id.clone(),
-                phase: session.phase,
-                age_ms: age_ms(now, session.stamp),
-            })
-            .collect();
+        let next = self.in_turn().take(usize::try_from(limit).unwrap_or(usize::MAX));
+        let listed: Vec<Unsettled> = next.map(|(id, session)| unsettled(now, id, session)).collect();
         if takes_turn {
             let names: BTreeSet<&SessionId> = listed.iter().map(|one| &one.session).collect();
             self.turns.retain(|id| !names.contains(id));
@@ -491,6 +493,10 @@ fn balance(balances: &Balances, account: &Account, currency: &Currency) -> Balan
 
 fn entry<'a>(balances: &'a mut Balances, account: &Account, currency: &Currency) -> &'a mut Balance {
     balances.entry(account.clone()).or_default().entry(currency.clone()).or_default()
+}
+
+fn unsettled(now: WallTime, id: &SessionId, session: &Session) -> Unsettled {
+    Unsettled { session: id.clone(), phase: session.phase, age_ms: age_ms(now, session.stamp) }
 }
 
 /// How long ago a stamp is, in milliseconds; none for stamps ahead.

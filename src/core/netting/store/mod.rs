@@ -321,6 +321,11 @@ pub enum Request {
         /// Whether they come last from now on. Who only looks leaves the turn to the sweeps.
         takes_turn: bool,
     },
+    /// Reads all unsettled sessions that a node has opened, in any boot: [`Answer::Unsettled`]. It changes no turn.
+    ListOwn {
+        /// Which node.
+        node: NodeId,
+    },
     /// Rebuilds what is reserved from the journals: [`Answer::Reconciled`].
     Reconcile,
     /// Posts a movement outside of netting, once: [`Answer::Post`]. What is reserved does not hinder it.
@@ -370,6 +375,7 @@ impl Request {
     pub const fn is_read(&self) -> bool {
         match self {
             Self::Journal { .. }
+            | Self::ListOwn { .. }
             | Self::Balances(_)
             | Self::Statement { .. }
             | Self::Settled { .. }
@@ -400,6 +406,7 @@ impl Request {
             Self::ReplayOne { .. } => "replay_one",
             Self::Finish { .. } => "finish",
             Self::ListUnsettled { .. } => "list_unsettled",
+            Self::ListOwn { .. } => "list_own",
             Self::Reconcile => "reconcile",
             Self::Transfer(_) => "transfer",
             Self::Credit { .. } => "credit",

@@ -120,7 +120,10 @@ pub(super) async fn load<S: Sql>(
             load_statement(db, memory, (account, currency), (*until_ms, *before), *limit).await?;
         }
         Request::Result { scope, key } => load_keys(db, memory, scope, &BTreeSet::from([key])).await?,
-        Request::ListUnsettled { .. } | Request::Settled { .. } | Request::Reconcile => {}
+        Request::ListUnsettled { .. }
+        | Request::ListOwn { .. }
+        | Request::Settled { .. }
+        | Request::Reconcile => {}
     }
     Ok(None)
 }

@@ -160,6 +160,7 @@ fn accounts_of(request: &Request) -> BTreeSet<Place> {
         | Request::ReplayOne { .. }
         | Request::Finish { .. }
         | Request::ListUnsettled { .. }
+        | Request::ListOwn { .. }
         | Request::Reconcile
         | Request::Balances(_)
         | Request::Statement { .. }

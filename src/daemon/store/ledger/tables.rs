@@ -125,6 +125,13 @@ impl Job for Handle<'_> {
         if let Request::ListUnsettled { limit, takes_turn } = request {
             return Ok(Some((list_unsettled(db, now, *limit, *takes_turn).await?, None)));
         }
+        if let Request::ListOwn { node } = request {
+            // The order lets both databases use the index of unsettled sessions.
+            let own = "SELECT id, phase, stamp_ms FROM sessions WHERE phase <> 'settled' AND node = $1 ORDER BY turn, id";
+            let rows = db.fetch(own, vec![node.as_str().into()]).await?;
+            let listed = rows.iter().map(|row| unsettled(row, now)).collect::<Done<_>>()?;
+            return Ok(Some((Answer::Unsettled(listed), None)));
+        }
         if let Request::Settled { after } = request {
             return Ok(Some((settled(db, *after).await?, None)));
         }
@@ -252,6 +259,17 @@ async fn settled<S: Sql>(db: &mut Db<'_, S>, after: u64) -> Done<Answer> {
     Ok(Answer::Settled(told))
 }
 
+/// Reads the columns `id`, `phase` and `stamp_ms` of a session.
+fn unsettled(row: &[Value], now: WallTime) -> Done<Unsettled> {
+    let mut columns = Columns::of(Some(row));
+    let session: SessionId = columns.name("sessions.id", SessionId::new)?;
+    let phase = word(&columns.text("sessions.phase")?)?;
+    let stamp_ms = columns.int("sessions.stamp_ms")?;
+
+    let age_ms = u64::try_from(now.unix_ms().saturating_sub(stamp_ms)).unwrap_or(0);
+    Ok(Unsettled { session, phase, age_ms })
+}
+
 /// The next sessions in turn: whichever node sweeps, the returned ones come last from now on.
 async fn list_unsettled<S: Sql>(
     db: &mut Db<'_, S>,
@@ -273,15 +291,8 @@ async fn list_unsettled<S: Sql>(
     }
     let statement =
         "SELECT id, phase, stamp_ms FROM sessions WHERE phase <> 'settled' ORDER BY turn, id LIMIT $1";
-    let mut listed = Vec::new();
-    for row in db.fetch(statement, vec![i64::from(limit).into()]).await? {
-        let mut columns = Columns::of(Some(&row));
-        let session: SessionId = columns.name("sessions.id", SessionId::new)?;
-        let phase = word(&columns.text("sessions.phase")?)?;
-        let stamp_ms = columns.int("sessions.stamp_ms")?;
-        let age_ms = u64::try_from(now_ms.saturating_sub(stamp_ms)).unwrap_or(0);
-        listed.push(Unsettled { session, phase, age_ms });
-    }
+    let rows = db.fetch(statement, vec![i64::from(limit).into()]).await?;
+    let listed = rows.iter().map(|row| unsettled(row, now)).collect::<Done<Vec<_>>>()?;
     for one in listed.iter().filter(|_| takes_turn) {
         let statement = "UPDATE sessions SET turn = (SELECT MAX(turn) + 1 FROM sessions WHERE phase <> 'settled') WHERE id = $1";
         db.execute(statement, vec![one.session.as_str().into()]).await?;

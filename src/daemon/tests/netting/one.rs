@@ -109,7 +109,7 @@ fn a_transfer_is_made_once_and_other_legs_under_its_key_are_refused() {
 }
 
 #[test]
-fn a_restart_after_kill_9_keeps_all_that_was_answered() {
+fn a_restart_after_kill_9_posts_all_that_was_accepted() {
     let ([addr], file) = (free(), scratch("netting-restart-file").join("ledger.db"));
     let a = alone("restart", addr, &file);
     fund(&a, "wallet:ann", 100);
@@ -118,9 +118,12 @@ fn a_restart_after_kill_9_keeps_all_that_was_answered() {
     drop(a);
 
     let a = alone("restart", addr, &file);
-    assert_eq!(balances(&a)["wallet:ann"], (100, 30));
-    assert_eq!(a.get(&format!("{MOVEMENTS}/k")).json(), told);
-    assert_eq!(a.post_json(MOVEMENTS, &pay("k", "wallet:ann", "wallet:bob", 30)).json(), told);
+    eventually("the node settles its earlier session", || {
+        (balances(&a)["wallet:ann"] == (70, 0)).then_some(())
+    });
+    let found = a.get(&format!("{MOVEMENTS}/k")).json();
+    assert_eq!((&found["session"], &found["seq"]), (&told["session"], &told["seq"]));
+    assert_eq!(a.post_json(MOVEMENTS, &pay("k", "wallet:ann", "wallet:bob", 30)).json(), found);
     let session = told["session"].as_str().unwrap().replace('/', "%2F");
     let settled = a.post(&format!("/netting/sessions/{session}/recover"));
     assert_eq!((settled.status, &settled.json()["report"]["netted"]), (200, &1.into()), "{settled:?}");

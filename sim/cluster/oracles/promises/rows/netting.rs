@@ -55,7 +55,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         name: "previous_session_settled",
         claim: "A node that opens a session settles the one that it has closed by that, without waiting for a sweep.",
         source: CLOSING,
-        needs: ANY,
+        needs: Needs::netting(2..=3, Paying::Any),
         situation: pay_after_a_crash,
         check: Check::Within(Timed {
             formula: "4 R",
@@ -64,10 +64,22 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         }),
     },
     Promise {
+        name: "own_sessions_settled",
+        claim: "A node that starts settles the sessions of its earlier boots, without any setting or further payment.",
+        source: ORPHANS,
+        needs: ANY,
+        situation: restart_writers,
+        check: Check::Within(Timed {
+            formula: "1 s + 5 R after it can use the store",
+            span: |settings| seconds(1) + settings.trip() * 5,
+            due: own_sessions_settled,
+        }),
+    },
+    Promise {
         name: "orphan_swept",
         claim: "A sweep settles the session of a writer that was killed.",
         source: ORPHANS,
-        needs: Needs::netting(1..=3, Paying::Sweeps),
+        needs: Needs::netting(2..=3, Paying::Sweeps),
         situation: kill_writers,
         check: Check::Within(Timed {
             formula: "`settle_older_than_ms` + ⌈unsettled / `limit`⌉ × `every_ms` + 4 R",
@@ -79,7 +91,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         name: "full_sweep_continues",
         claim: "A sweep that reaches its limit is followed by the next at once.",
         source: ORPHANS,
-        needs: Needs::netting(1..=3, Paying::Sweeps),
+        needs: Needs::netting(2..=3, Paying::Sweeps),
         situation: leave_many_orphans,
         check: Check::Within(Timed {
             formula: "`settle_older_than_ms` + `every_ms` + V, and 5 R for each orphan",
@@ -99,7 +111,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         name: "issued_is_credited",
         claim: "Each node reports the issued supply to the store at a fixed interval.",
         source: "src/core/spec/netting.md, What is issued",
-        needs: Needs { issuance: Issuing::Any, ..Needs::netting(1..=3, Paying::Credits) },
+        needs: Needs { issuance: Issuing::Always, ..Needs::netting(1..=3, Paying::Credits) },
         situation: issue_for_a_while,
         check: Check::Every(Timed {
             formula: "30 s + R",
@@ -286,12 +298,15 @@ fn pay_after_a_crash(situation: &mut Situation) {
     pay_in_each_scope(situation, paid_ms);
 
     let killed_ms = paid_ms + situation.draw.between(100, 900);
-    if situation.has_takeover && situation.hosts.len() > 1 && situation.draw.one_in(2) {
-        situation.at(killed_ms, on("kill", one(HostIx(0))));
+    situation.at(killed_ms, on("kill", one(HostIx(0))));
+
+    // The writer stays down, or it would settle its sessions itself.
+    if situation.has_takeover {
         pay_in_each_scope(situation, killed_ms + ms(TAKEOVER_AFTER) + 3_000);
     } else {
-        situation.at(killed_ms, on("restart", Target::ALL));
-        pay_in_each_scope(situation, killed_ms + ms(situation.settings.verification()));
+        situation.at(killed_ms + 1, on("remove_node", one(HostIx(0))));
+        // The new list takes up to 3 s to reach each node.
+        pay_in_each_scope(situation, killed_ms + 3_500);
     }
 }
 
@@ -317,15 +332,49 @@ fn sweep_interval(settings: &Settings) -> Duration {
     millis(settings.netting.as_ref().map_or(0, |netting| netting.sweep.every_ms))
 }
 
-fn kill_writers(situation: &mut Situation) {
-    let sessions = situation.draw.between(1, 4);
+/// Opens a session in each of a few scopes, and returns a moment soon afterwards.
+fn pay_in_scopes(situation: &mut Situation, scopes: u64) -> u64 {
     let paid_ms = situation.calm_ms();
-    for scope in 0..sessions {
+    for scope in 0..scopes {
         situation.at(paid_ms + scope, deposit("record").with("scope", format!("s{scope}").as_str()));
     }
+    paid_ms + situation.draw.between(100, 900)
+}
 
-    let killed_ms = paid_ms + situation.draw.between(100, 900);
+fn restart_writers(situation: &mut Situation) {
+    situation.is_scripted = true;
+    let scopes = situation.draw.between(1, 12);
+    let killed_ms = pay_in_scopes(situation, scopes);
     situation.at(killed_ms, on("restart", Target::ALL));
+
+    let mut usable_ms = killed_ms;
+    if situation.draw.one_in(3) {
+        let lasts_ms = situation.draw.between(500, 5_000);
+        usable_ms = situation.during(killed_ms - 1, lasts_ms, store("away")) + ms(PATIENCE);
+    }
+    situation.wait_until(usable_ms + ms(situation.settings.verification()));
+}
+
+fn own_sessions_settled(facts: &Facts, host: HostIx) -> Option<Due> {
+    let booted_at = facts.process(host).booted_at;
+    let usable_from = usable_from(facts, host).filter(|_| is_intact(facts))?;
+
+    let is_leftover = |session: &&Session| session.opener == host && session.opened_at < booted_at;
+    let mut leftovers = facts.ledger.sessions.values().filter(is_leftover).peekable();
+    leftovers.peek()?;
+
+    let settling = facts.ledger.settling_beyond(usable_from.after(seconds(1)), &facts.settings);
+    let are_settled = leftovers.all(|session| session.is_settled);
+    Some(Due::new(booted_at, are_settled).plus(usable_from.since(booted_at) + settling))
+}
+
+fn kill_writers(situation: &mut Situation) {
+    let sessions = situation.draw.between(4, 8);
+    let killed_ms = pay_in_scopes(situation, sessions);
+
+    // The writers stay down, or they would settle their sessions themselves.
+    let sweeper = situation.host();
+    situation.at(killed_ms, on("kill", Target::Hosts(situation.others(sweeper))));
     situation.wait_until(killed_ms + sessions * ms(sweep_interval(&situation.settings)));
 }
 
@@ -363,7 +412,9 @@ fn leave_many_orphans(situation: &mut Situation) {
 
     situation.is_scripted = true;
     let paid_ms = situation.calm_ms();
-    for scope in 0..2 * limit.min(200) + situation.draw.between(4, 12) {
+    // The sweeper settles its own share of them when it starts.
+    let sessions = 5 * limit.min(200) + situation.draw.between(8, 16);
+    for scope in 0..sessions {
         situation.at(paid_ms, deposit("record").with("scope", format!("s{scope}").as_str()));
     }
 
@@ -371,7 +422,7 @@ fn leave_many_orphans(situation: &mut Situation) {
     let sweeper = situation.host();
     situation.at(paid_ms + 100, on("kill", Target::ALL));
     situation.at(paid_ms + 101, on("restart", one(sweeper)));
-    situation.wait_until(paid_ms + ms(situation.settings.trip()) * 5 * (2 * limit + 12));
+    situation.wait_until(paid_ms + ms(situation.settings.trip()) * 5 * sessions);
 }
 
 fn full_sweep_continues(facts: &Facts, host: HostIx) -> Option<Due> {

@@ -67,6 +67,9 @@ fn drawn(rng: &mut Rng, sessions: &mut Vec<SessionId>, store: &LedgerState) -> R
             limit: u32::try_from(pick(4)).expect("a small number"),
             takes_turn: pick(4) > 0,
         },
+        20 if pick(2) == 0 => {
+            Request::ListOwn { node: NodeId::new(["a", "b"][pick(2)]).expect("a valid id") }
+        }
         20 => Request::Reconcile,
         21 => Request::Transfer(movement(&mut pick)),
         22 => Request::Balances(Accounts::After(None)),
