@@ -24,6 +24,7 @@ pub(crate) fn node_command(test: &str, node: &str, dir: &Path, seeds: &[SocketAd
     for (key, value) in [
         ("ENABLED", "true"),
         ("ISSUER", "drill-a"),
+        ("FAILOVER", "true"),
         ("SILENCE_Z", "9"),
         ("PULL_Z", "2"),
         ("CHECK_Z", "2"),

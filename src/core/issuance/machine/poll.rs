@@ -60,7 +60,8 @@ impl Issuance {
     pub(super) fn poll(&mut self, now: Now) {
         self.lapse(now);
         if !self.config.failover {
-            if self.decision.is_none() {
+            // The only other decision is the promotion that reclaims a lease.
+            if self.decision != Some(Decision::Disabled) && self.promoted.is_none() {
                 self.decided(Decision::Disabled);
             }
             return;

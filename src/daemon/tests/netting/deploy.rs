@@ -40,6 +40,7 @@ async fn a_rolling_deploy_under_load_loses_no_movement_and_at_most_one_window_fo
             ("CLUSTER__SEED_PEERS", &*seeds),
             ("ISSUANCE__ENABLED", "true"),
             ("ISSUANCE__ISSUER", "a"),
+            ("ISSUANCE__FAILOVER", "true"),
             ("ISSUANCE__SILENCE_Z", "9"),
             ("ISSUANCE__PULL_Z", "2"),
             ("ISSUANCE__CHECK_Z", "2"),

@@ -361,6 +361,7 @@ fn two_nodes_issue_and_net_in_one_database() {
     let issuance = [
         ("ISSUANCE__ENABLED", "true"),
         ("ISSUANCE__ISSUER", "a"),
+        ("ISSUANCE__FAILOVER", "true"),
         ("ISSUANCE__BOOT_GRACE_Z", "2"),
         ("ISSUANCE__CHECK_Z", "1"),
         ("ISSUANCE__PULL_Z", "1"),

@@ -89,7 +89,7 @@ impl Node {
     fn issues(self) -> Self {
         let keys =
             [("ENABLED", "true"), ("ISSUER", "a"), ("BOOT_GRACE_Z", "1"), ("CHECK_Z", "1"), ("PULL_Z", "1")];
-        let node = self.with("ISSUANCE__SILENCE_Z", "8");
+        let node = self.with("ISSUANCE__FAILOVER", "true").with("ISSUANCE__SILENCE_Z", "8");
         keys.into_iter().fold(node, |node, (key, value)| node.with(&format!("ISSUANCE__{key}"), value))
     }
 
