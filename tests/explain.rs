@@ -39,7 +39,6 @@ names = ["a", "b", "c"]
 [config.issuance]
 issuer = "a"
 failover = true
-failover = true
 [[step]]
 at = "20s"
 kill = "a"
@@ -49,14 +48,14 @@ from = "1min 50s"
 lease = { holder = "a", on = "b" }
 "#;
 
-/// The writer of s0 is killed, and nothing closes its session: the next payment is for another scope, and there are no sweeps.
+/// The writer of s4 stays down, and nothing closes its session: the next payment is for another scope, and sweeps only report.
 const ORPHAN: &str = r#"name = "orphan"
 time_limit = "70s"
-nodes.count = 1
+nodes.count = 2
 config.netting = {}
 step = [
-  { at = "1s", call = { op = "record", scope = "s0", payer = "external:bank", payee = "wallet:ann", amount = 100 } },
-  { at = "2s", kill = "a", for = "1s" },
+  { at = "1s", call = { op = "record", on = "a", scope = "s4", payer = "external:bank", payee = "wallet:ann", amount = 100 } },
+  { at = "2s", kill = "a" },
   { at = "4s", call = { op = "record", scope = "s1", payer = "external:bank", payee = "wallet:bob", amount = 1 } },
 ]
 expect = [{ by = "69s", balance = { account = "wallet:ann", equals = 100 } }]

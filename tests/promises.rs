@@ -212,7 +212,7 @@ step = [{ at = '1s', every = '10ms', until = '11s', call = 'any' }]";
 
 #[test]
 fn a_node_may_rejoin_later_if_an_outage_has_left_a_heartbeat_without_an_answer() {
-    let text = "time_limit = '46s'\nseed = 65\nnodes.count = 4
+    let text = "time_limit = '46s'\nseed = 7\nnodes.count = 4
 config.netting = { epoch_max_age_ms = 1000, sweep.settle_older_than_ms = 2500 }
 step = [
   { at = '0s', takeover = true },

@@ -118,10 +118,10 @@ fn a_restart_after_kill_9_posts_all_that_was_accepted() {
     drop(a);
 
     let a = alone("restart", addr, &file);
-    eventually("the node settles its earlier session", || {
-        (balances(&a)["wallet:ann"] == (70, 0)).then_some(())
+    let found = eventually("the node settles its earlier session", || {
+        Some(a.get(&format!("{MOVEMENTS}/k")).json()).filter(|found| found["outcome"] == "posted")
     });
-    let found = a.get(&format!("{MOVEMENTS}/k")).json();
+    assert_eq!(balances(&a)["wallet:ann"], (70, 0));
     assert_eq!((&found["session"], &found["seq"]), (&told["session"], &told["seq"]));
     assert_eq!(a.post_json(MOVEMENTS, &pay("k", "wallet:ann", "wallet:bob", 30)).json(), found);
     let session = told["session"].as_str().unwrap().replace('/', "%2F");
