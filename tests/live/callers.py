@@ -239,6 +239,7 @@ class Auditing(Caller):
     """
 
     pause_s = 0.25
+    # Without failover, a row has no issuer and no epoch.
     FIELDS = ("window", "from_window", "amount", "issuer", "epoch")
 
     def __init__(self, nodes: list[Node], seed: str) -> None:
@@ -274,8 +275,10 @@ class Auditing(Caller):
             for window, shown in self.rows.items():
                 kept = node.get(f"/issuance/at?z={window}")["row"]
                 for row in shown:
-                    is_same = kept is not None and all(kept[field] == row[field] for field in self.FIELDS)
-                    has_lost = kept is not None and kept["window"] == window and kept["epoch"] > row["epoch"]
+                    is_same = kept is not None and all(kept.get(field) == row.get(field) for field in self.FIELDS)
+                    has_lost = (
+                        kept is not None and kept["window"] == window and kept.get("epoch", -1) > row.get("epoch", -1)
+                    )
                     require(is_same or has_lost, f"window {window} was shown as {row}, and {node.name} has {kept}")
         self.verify_supply(last)
 
