@@ -198,9 +198,6 @@ fn answers_that_differ(test: &str, store: &Path, url: &str) -> Vec<String> {
     let mut open = open_session(&exchanges);
 
     let mut node = start(test, store, url);
-    if let Some(session) = &open {
-        node.post(&format!("/netting/sessions/{session}/recover"));
-    }
     let is_settled = || node.get("/netting/orphans").json()["orphans"].as_array().is_some_and(Vec::is_empty);
     eventually("it settles the session that the release left", || is_settled().then_some(()));
 
