@@ -108,7 +108,7 @@ def play(plan: Round, old: Path, new: Path, folder: Path) -> None:
 
         first_window = min(node.get("/lease")["tip"] for node in nodes)
         for node in sorted(nodes, key=lambda node: plan.order.index(node.name)):
-            node.check(new)
+            node.run(new, "--check")
             node.stop()
             time.sleep(plan.down_s)
             node.start(new)
