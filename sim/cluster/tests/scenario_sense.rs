@@ -6,7 +6,7 @@ use firedrill_drills::engine::EngineKind;
 use firedrill_drills::scenario::{LoadOptions, Scenario};
 use miette::{Diagnostic as _, GraphicalTheme};
 
-const ISSUANCE: &str = "[config.issuance]\nissuer = \"a\"\n";
+const ISSUANCE: &str = "[config.issuance]\nissuer = \"a\"\nfailover = true\n";
 
 /// What is wrong with a scenario of three hosts and a minute, each as `message: help`; nothing where it is valid.
 fn told(rest: &str) -> Vec<String> {
@@ -96,7 +96,10 @@ fn a_row_of_a_host_that_cannot_seal_is_not_expected() {
         &with("eligible = [\"a\", \"b\"]"),
         &["cannot hold: `c` never seals: it is not in `eligible`", "`never`"],
     );
-    says(&with("failover = false"), &["`failover` is off, and the issuer is `a`"]);
+    says(
+        &with("").replace("failover = true", ""),
+        &["`failover` is off, and the issuer is `a`", "set failover = true"],
+    );
     says(
         &with("[config_for.c.issuance]\nenabled = false"),
         &["`c` never seals: it takes no part in issuance"],

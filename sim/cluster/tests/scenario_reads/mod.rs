@@ -19,7 +19,7 @@ use proptest::prelude::*;
 
 const EVENT: LoadOptions = LoadOptions::for_engine(EngineKind::Event);
 const HEAD: &str = "name = \"drill\"\nabout = \"A story.\"\ntime_limit = \"10min\"\n";
-const ISSUANCE: &str = "[config.issuance]\nissuer = \"a\"\n";
+const ISSUANCE: &str = "[config.issuance]\nissuer = \"a\"\nfailover = true\n";
 const ABC: &str = "[nodes]\nnames = [\"a\", \"b\", \"c\"]\n";
 
 fn read_with(text: &str, others: &[(&str, &str)], options: LoadOptions) -> Result<Scenario, Report> {
