@@ -5,7 +5,7 @@ use std::path::Path;
 
 use super::copies::{copy, spend};
 use super::server::Server;
-use super::{Node, balance, block_on, exits, fund, has_fault, says, serves, sql, url_on};
+use super::{Node, balance, block_on, deposit, exits, fund, has_fault, says, serves, sql, url_on};
 use crate::failover::patiently;
 use crate::support::{Backend, Daemon, STATE_HOME, postgres, scratch};
 
@@ -270,7 +270,11 @@ fn a_joining_node_on_an_empty_database_gives_way_to_a_peer_that_it_does_not_list
         .with("CLUSTER__NODE_ID", "b")
         .with("NETTING__NODES", "b")
         .with("CLUSTER__SEED_PEERS", &a.cluster.to_string())
+        // Its first round comes long after its first request.
+        .with("CLUSTER__PUSH_INTERVAL_MS", "500")
+        .with("CLUSTER__SUSPICION_TIMEOUT_MS", "1500")
         .start();
+    assert_eq!(deposit(&b, "early", "wallet:cy"), 503);
     has_fault(&b, "ledger_behind");
     assert_eq!([spend(&b, "wallet:bob"), spend(&a, "wallet:bob")], [503, 200]);
 }

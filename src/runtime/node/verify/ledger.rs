@@ -50,7 +50,7 @@ struct State {
     judge: Judge,
     /// None unless the ledger is in a PostgreSQL.
     exchange: Option<Exchange>,
-    /// None unless the ledger is in an SQLite file.
+    /// None if the ledger is in memory.
     seeds: Option<Seeds>,
     /// The result of the last examination that was answered, and its time.
     examined: Option<(Result<StoreState, Fault>, Instant)>,
@@ -78,12 +78,11 @@ impl LedgerCheck {
         ledger.position().count_as(cluster.node_id());
         status.lock().ledger_id = ledger.id().map(LedgerId::from_stored);
 
-        let is_file = ledger.id().is_some() && !ledger.is_shared();
         let now = Instant::now();
         let state = State {
             judge: Judge::new(patience(&config.cluster), now),
             exchange,
-            seeds: is_file.then(|| Seeds::new(&config.cluster)),
+            seeds: ledger.id().is_some().then(|| Seeds::new(&config.cluster)),
             examined: None,
             loss: None,
             had_money: false,
@@ -213,7 +212,7 @@ impl LedgerCheck {
     fn decide(&self) {
         let now = Instant::now();
         let state = &mut *self.state();
-        let is_file = state.seeds.is_some();
+        let is_file = self.ledger.id().is_some() && !self.ledger.is_shared();
         let had_served = state.judge.served().is_some();
         if is_file {
             state.has_moved |= is_claimed(&self.cluster, self.ledger_id());
@@ -274,17 +273,24 @@ impl LedgerCheck {
     fn peers(&self, state: &mut State) -> Peers {
         let is_starting = state.judge.served().is_none();
 
-        let Some(exchange) = &mut state.exchange else {
-            let may_answer = |seeds: &Seeds| seeds.may_answer(&self.cluster, self.ledger_id());
-            let is_awaited = is_starting && state.seeds.as_ref().is_some_and(may_answer);
-            return Peers { is_incomplete: is_awaited, may_dial_back: is_awaited, ..Peers::default() };
-        };
-
-        let members = match &state.examined {
-            Some((Ok(found), _)) if is_starting => found.members(),
+        let found = match &state.examined {
+            Some((Ok(found), _)) if is_starting => Some(found),
             Some(_) | None => None,
         };
-        exchange.peers(&self.cluster, members)
+
+        // A shared ledger names its members. An SQLite file does not, and an empty database may be the wrong one.
+        let needs_seeds =
+            if state.exchange.is_some() { found.is_some_and(|found| !found.has_money) } else { is_starting };
+        let awaits_seed = needs_seeds
+            && state.seeds.as_ref().is_some_and(|seeds| seeds.may_answer(&self.cluster, self.ledger_id()));
+
+        let mut peers = match &mut state.exchange {
+            Some(exchange) => exchange.peers(&self.cluster, found.and_then(StoreState::members)),
+            None => Peers::default(),
+        };
+        peers.is_incomplete |= awaits_seed;
+        peers.may_dial_back |= awaits_seed;
+        peers
     }
 
     fn duty(&self, state: &State, verdict: Verdict, peers: &Peers) -> Option<Duty> {
@@ -376,14 +382,14 @@ impl LedgerCheck {
             let Some((Ok(found), _)) = &state.examined else { return false };
             found.members().is_some_and(|members| !members.contains(self.cluster.node_id()))
         };
-        let needs_operator =
-            matches!(fault, Some(Fault::LossNotAccepted | Fault::LedgerMissing | Fault::CreditedElsewhere))
-                || (fault == Some(Fault::NotActivated) && is_stranger());
+        let needs_operator = matches!(fault, Some(Fault::LossNotAccepted | Fault::LedgerMissing))
+            || (fault == Some(Fault::NotActivated) && is_stranger());
         let began_refused = state.judge.served().is_none() && needs_operator;
 
         let mut status = self.status.lock();
         status.is_verified = matches!(verdict, Verdict::Serve { .. });
-        status.holds_rollout = is_first_check || began_refused || claim.stance == Stance::Behind;
+        let is_other_ledger = claim.stance == Stance::Behind || fault == Some(Fault::CreditedElsewhere);
+        status.holds_rollout = is_first_check || began_refused || is_other_ledger;
         if std::mem::replace(&mut status.ledger_fault, fault) == fault {
             return;
         }

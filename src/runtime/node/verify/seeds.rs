@@ -1,7 +1,7 @@
-//! The peers that a node on SQLite has to hear before it first serves, because one of them may have a copy of its file, or have moved its
-//! ledger to PostgreSQL.
+//! The peers that a node has to hear before it first serves, if its ledger does not name them.
 //!
-//! Absent: PostgreSQL. There, [activation](super::activation) keeps a node off a copy, whether or not it hears anybody.
+//! On SQLite, one of them may have a copy of its file, or have moved its ledger to PostgreSQL. If a PostgreSQL ledger is empty, one of
+//! them may have the real one.
 //!
 //! Spec: src/core/spec/netting.md, Verification.
 
