@@ -52,8 +52,10 @@ def connect(host: str, has_tls: bool) -> http.client.HTTPConnection:
 def request(
     deployment: Deployment, host: str, method: str, path: str, body: object = None, token: str | None = None
 ) -> Response:
-    """One attempt."""
-    headers = {"Host": "localhost", "Authorization": f"Bearer {token or deployment.tokens[0]}"}
+    """One attempt. It has the operator's token unless `token` is given, and none if that is empty."""
+    headers = {"Host": "localhost"}
+    if token != "":
+        headers["Authorization"] = f"Bearer {token or deployment.tokens[0]}"
     key = (host, deployment.has_tls)
     connection = _connections.open.pop(key, None)
 

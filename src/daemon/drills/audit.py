@@ -242,6 +242,9 @@ def check_store(deployment: Deployment) -> None:
 
 
 def main() -> None:
+    # This needs only the books, and comes first because it names the worst consequence of several other failures.
+    judge.check_spending(books.read())
+
     deployment = Deployment.load()
     nodes.await_service(deployment)
     if deployment.forwards:

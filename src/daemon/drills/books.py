@@ -87,8 +87,8 @@ class Loss:
     until: float
     # When all nodes served again.
     resumed_at: float
-    # Whether a node refused the store or reported the loss, or `--accept-loss` named it.
-    is_noticed: bool
+    # Whether the operator was told of the loss, and has accepted it. Nodes may not go on without that.
+    is_accepted: bool
     # If not, only issuance rows were given up.
     has_payments: bool = True
     # Whether an acknowledged eviction was given up.

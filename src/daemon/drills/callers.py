@@ -8,16 +8,37 @@ from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
+from urllib.parse import quote
 
 import books
-from api import request
-from assertions import guarded
-from books import Outcome, Payment, Reading, Supply
+import nodes
+import servers
+from api import NO_RESPONSE, request
+from assertions import always, guarded
+from books import Outcome, Payment, Reading, Refusal, Supply
 from deployment import Deployment
 from feed import Follower
-from payments import SCOPES, WALLETS, covered, look_up, new_key, new_payment, send, send_batch, send_or_give_up
+from payments import (
+    SCOPES,
+    TRY_AGAIN,
+    WALLETS,
+    body_of,
+    covered,
+    from_savings,
+    look_up,
+    new_key,
+    new_payment,
+    new_payment_key,
+    path_of,
+    send,
+    send_batch,
+    send_or_give_up,
+)
 
 CALLERS = 2
+# These mean something in SQL or in an array, or are not ASCII.
+NAME_ENDINGS = ["", "", "'", "\\", '"', "{a,NULL}", "$1%", "é"]
+NOT_IN_LATIN1 = "名"
 # The operator creates the first file to hold new calls back, and locks the second to wait for those in flight.
 PAUSED = Path("paused")
 IN_FLIGHT = Path("in-flight.lock")
@@ -47,9 +68,13 @@ def any_scope() -> str | None:
     return random.choice([*SCOPES, None, None])
 
 
+def purse_name() -> str:
+    return f"wallet:purse-{new_key()}{random.choice(NAME_ENDINGS)}"
+
+
 def new_purse(minor: int) -> Payment:
     """Fills a wallet of which the callers know the exact balance."""
-    filling = new_payment(None, random.choice(WALLETS), f"wallet:purse-{new_key()}", minor, Outcome.POSTED)
+    filling = new_payment(None, random.choice(WALLETS), purse_name(), minor, Outcome.POSTED)
     send(filling)
     return filling
 
@@ -61,7 +86,7 @@ def spending(filling: Payment, scope: str | None, minor: int) -> Payment:
 def read_purse(filling: Payment, expected: int) -> None:
     deployment = Deployment.load()
     host = random.choice(deployment.hosts)
-    response = request(deployment, host, "GET", f"/netting/balances?account={filling.payee}")
+    response = request(deployment, host, "GET", f"/netting/balances?account={quote(filling.payee)}")
 
     if response.status == 200:
         minor = response.body["balances"].get(filling.payee, {}).get("EUR", {}).get("minor", 0)
@@ -78,6 +103,30 @@ def pay_and_look_up() -> None:
 
 def pay_without_money() -> None:
     send(new_payment(any_scope(), "wallet:empty", random.choice(WALLETS), 5, Outcome.REJECTED))
+
+
+def pay_from_spent_savings() -> None:
+    send(from_savings())
+
+
+def pay_to_a_foreign_name() -> None:
+    """A database that cannot store the name has to refuse this movement, and no other."""
+    deployment = Deployment.load()
+    scope, payer, payee = random.choice(SCOPES), random.choice(WALLETS), purse_name() + NOT_IN_LATIN1
+    if deployment.encoding != "LATIN1":
+        send(new_payment(scope, payer, payee, 1, Outcome.POSTED))
+        return
+    if "previous" in deployment.installed.values():
+        return
+
+    payment = Payment(new_payment_key(), scope, payer, payee, 1, None)
+    host = random.choice(deployment.hosts)
+    response = request(deployment, host, "POST", path_of(payment), body_of(payment))
+    if response.code in TRY_AGAIN:
+        books.record(Refusal(response.code, host, books.now()))
+    else:
+        is_refused = response.status == NO_RESPONSE or response.code == "OP.MALFORMED"
+        always(is_refused, "a name that cannot be stored is refused", response=response)
 
 
 def retry_too_early() -> None:
@@ -123,7 +172,7 @@ def undercut_a_movement() -> None:
 def spend_pending_money() -> None:
     """Money that arrives in one scope is spent in another, which has to wait for the settlement."""
     arrival, departure = random.sample(SCOPES, 2)
-    filling = new_payment(arrival, random.choice(WALLETS), f"wallet:purse-{new_key()}", 30, Outcome.POSTED)
+    filling = new_payment(arrival, random.choice(WALLETS), purse_name(), 30, Outcome.POSTED)
     send(filling)
     send(new_payment(departure, filling.payee, random.choice(WALLETS), 30, Outcome.POSTED, filling))
 
@@ -131,7 +180,7 @@ def spend_pending_money() -> None:
 def send_a_batch() -> None:
     """Its third movement spends what the first has brought, and its last finds nothing left."""
     scope = random.choice(SCOPES)
-    filling = new_payment(scope, random.choice(WALLETS), f"wallet:purse-{new_key()}", 30, Outcome.POSTED)
+    filling = new_payment(scope, random.choice(WALLETS), purse_name(), 30, Outcome.POSTED)
     other = covered(scope)
     first = new_payment(scope, filling.payee, random.choice(WALLETS), 30, Outcome.POSTED, filling)
     second = new_payment(scope, filling.payee, random.choice(WALLETS), 1, Outcome.REJECTED, filling)
@@ -149,6 +198,8 @@ def note_supply() -> None:
 CALLS = {
     pay_and_look_up: 8,
     pay_without_money: 1,
+    pay_from_spent_savings: 2,
+    pay_to_a_foreign_name: 1,
     retry_too_early: 2,
     race_for_a_purse: 1,
     undercut_a_movement: 1,
@@ -175,6 +226,11 @@ def keep_following(is_over: threading.Event) -> None:
     follower.save()
 
 
+def keep_settling(is_over: threading.Event) -> None:
+    while not is_over.wait(2):
+        nodes.settle_open_sessions(Deployment.load())
+
+
 def end_with_the_drill(is_over: threading.Event) -> None:
     # One procedure ends a moment before the next begins, so a single look is not enough.
     quiet_looks = 0
@@ -188,7 +244,9 @@ def end_with_the_drill(is_over: threading.Event) -> None:
 def main() -> None:
     is_over = threading.Event()
     works = [end_with_the_drill, keep_following, *[keep_calling] * CALLERS]
-    concurrently(*(partial(work, is_over) for work in works))
+    if Deployment.load().is_minimal:
+        works.append(keep_settling)
+    concurrently(servers.draw_settings, *(partial(work, is_over) for work in works))
 
 
 if __name__ == "__main__":

@@ -1,7 +1,9 @@
 """The set-up of every drill. It installs the previous release and upgrades it, so that drills run on a migrated store and can roll back."""
 
 import os
+import random
 import re
+from dataclasses import replace
 from pathlib import Path
 
 import books
@@ -12,7 +14,7 @@ from assertions import guarded, wait_for
 from books import Outcome
 from deployment import MINT, Deployment, Release
 from hosts import run_here
-from payments import SCOPES, WALLETS, covered, new_payment, send
+from payments import SAVINGS, SCOPES, WALLETS, covered, from_savings, new_payment, send
 from stores import store_of
 
 PLENTY = 10**6
@@ -73,11 +75,14 @@ def install_previous_release() -> Deployment:
         installed=dict.fromkeys(hosts, "previous"),
         configured_for="previous",
         servers=["db-0", "db-1"] if is_cluster else ["db"],
-        database="firedrill" if is_cluster else None,
+        database="firedrill" if "POSTGRES" in os.environ else None,
     )
+    # A ledger that begins on SQLite may get names that it could not move to LATIN1.
+    if deployment.database:
+        deployment.encoding = random.choice(["UTF8", "LATIN1", "SQL_ASCII"])
     deployment.save()
 
-    servers.create_primary(deployment.servers[0])
+    servers.create_primary(deployment.servers[0], deployment.encoding)
     servers.point_nodes_at(deployment, deployment.servers[0])
     if is_cluster:
         servers.create_standby(deployment.servers[1], deployment.servers[0])
@@ -88,6 +93,7 @@ def install_previous_release() -> Deployment:
     for host in hosts:
         nodes.prepare(deployment, host)
     nodes.start_all(deployment)
+    nodes.learn_token(deployment)
     nodes.await_service(deployment)
     return deployment
 
@@ -96,6 +102,9 @@ def main() -> None:
     deployment = install_previous_release()
     for wallet in WALLETS:
         send(new_payment(None, "external:bank", wallet, PLENTY, Outcome.POSTED))
+    savings = replace(SAVINGS, created_at=books.now())
+    books.record(savings)
+    send(savings)
     pay_in_every_scope()
     pin_ledger(deployment)
     if not deployment.configured.is_first:
@@ -119,6 +128,7 @@ def main() -> None:
     deployment.nightly_backup_at = books.now()
     store_of(deployment).back_up("nightly")
     store_of(deployment).copy_of("nightly")
+    send(from_savings())
     pay_in_every_scope()
     nodes.let_callers_work()
 

@@ -26,6 +26,27 @@ def may_go_unnoticed(loss: Loss) -> bool:
     return any(loss.since <= fault["unix_until"] and fault["unix_at"] <= loss.resumed_at for fault in harmful)
 
 
+def is_excused(loss: Loss) -> bool:
+    return loss.is_accepted or may_go_unnoticed(loss)
+
+
+def check_spending(entries: list[books.Entry]) -> None:
+    """Callers are never told of more payments from a purse than it can cover, unless the operator has given some of them up."""
+    payments = {payment.key: payment for payment in books.of_kind(Payment, entries)}
+    losses = [loss for loss in books.of_kind(Loss, entries) if loss.has_payments and is_excused(loss)]
+
+    paid: dict[str, set[Payment]] = defaultdict(set)
+    for answer in books.of_kind(Answer, entries):
+        payment = payments[answer.key]
+        is_given_up = any(loss.covers(answer.asked_at, answer.answered_at) for loss in losses)
+        if payment.funded_by and answer.outcome == Outcome.POSTED and not is_given_up:
+            paid[payment.funded_by].add(payment)
+
+    for key, spendings in paid.items():
+        is_covered = sum(payment.minor for payment in spendings) <= payments[key].minor
+        always(is_covered, "no money is spent twice", purse=payments[key], keys=sorted(one.key for one in spendings))
+
+
 def agrees(said: Outcome, stored: Outcome) -> bool:
     return said == stored or (said == Outcome.ACCEPTED and stored != Outcome.MISSING)
 
@@ -54,8 +75,8 @@ def check_answers(entries: list[books.Entry], stored: dict[Payment, Outcome]) ->
 
             name = "an acknowledged payment is kept" if outcome == Outcome.MISSING else "an outcome never changes"
             always(losses_of(answer), name, payment=payment, answer=answer, stored=outcome)
-            is_excused = any(loss.is_noticed or may_go_unnoticed(loss) for loss in losses_of(answer))
-            always(is_excused, "a loss is refused or reported", payment=payment, answer=answer, losses=losses)
+            has_excuse = any(map(is_excused, losses_of(answer)))
+            always(has_excuse, "a loss is refused until it is accepted", payment=payment, answer=answer, losses=losses)
 
         for lookup in answers[payment.key]:
             earlier = [answer for answer in decided if answer.answered_at < lookup.asked_at and not losses_of(answer)]
@@ -68,8 +89,7 @@ def check_answers(entries: list[books.Entry], stored: dict[Payment, Outcome]) ->
             always(outcome == payment.expected, "a payment is taken exactly if it is covered", payment=payment)
 
     for loss in losses:
-        is_excused = loss.is_noticed or may_go_unnoticed(loss)
-        always(is_excused or not loss.has_eviction, "a loss is refused or reported", loss=loss)
+        always(is_excused(loss) or not loss.has_eviction, "a loss is refused until it is accepted", loss=loss)
 
     created_at = {payment.key: payment.created_at for payment in stored}
     for reading in books.of_kind(Reading, entries):
@@ -78,18 +98,16 @@ def check_answers(entries: list[books.Entry], stored: dict[Payment, Outcome]) ->
             is_void or reading.minor == reading.expected, "a balance has every acknowledged payment", reading=reading
         )
 
-    check_races({payment: outcome for payment, outcome in stored.items() if is_firm(payment.key)})
+    check_races(stored, {payment for payment in stored if is_firm(payment.key)})
 
 
-def check_races(firm: dict[Payment, Outcome]) -> None:
+def check_races(stored: dict[Payment, Outcome], firm: set[Payment]) -> None:
     """Calls that compete for a purse use up exactly its money."""
-    for filling in firm:
-        rivals = [payment for payment in firm if payment.funded_by == filling.key and not payment.expected]
-        spent = sum(payment.minor for payment in rivals if firm[payment] == Outcome.POSTED)
-        has_all_rivals = sum(payment.minor for payment in rivals) == 2 * filling.minor
-        always(
-            not has_all_rivals or spent == filling.minor, "a purse is spent exactly once", purse=filling, spent=spent
-        )
+    for filling in stored:
+        rivals = [payment for payment in stored if payment.funded_by == filling.key and not payment.expected]
+        if firm.issuperset([filling, *rivals]) and sum(payment.minor for payment in rivals) >= 2 * filling.minor:
+            spent = sum(payment.minor for payment in rivals if stored[payment] == Outcome.POSTED)
+            always(spent == filling.minor, "a purse is spent exactly once", purse=filling, spent=spent)
 
 
 def check_refusals(entries: list[books.Entry], began_at: float) -> None:

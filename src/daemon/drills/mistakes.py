@@ -12,11 +12,11 @@ import nodes
 import servers
 from api import request
 from assertions import guarded, wait_for
-from books import Outcome
+from books import Loss, Outcome
 from deployment import Deployment
 from hosts import Host, run_here
-from payments import covered, new_key, new_payment, send, try_to_send
-from stores import Postgres, Sqlite, store_of
+from payments import covered, from_savings, new_key, new_payment, send, try_to_send
+from stores import Postgres, Sqlite, forget_member, store_of
 
 # A starting node waits up to 5 s for its peers before it trusts its store.
 UNNOTICED_S = (6.0, 8.0)
@@ -27,7 +27,7 @@ def overlook(deployment: Deployment, hosts: list[str]) -> None:
     deadline = time.monotonic() + random.uniform(*UNNOTICED_S)
     while time.monotonic() < deadline:
         time.sleep(1)
-        try_to_send(deployment, random.choice(hosts), covered(None))
+        try_to_send(deployment, random.choice(hosts), covered(None) if random.random() < 0.7 else from_savings())
 
 
 def url_of_copy(deployment: Deployment, host: str) -> str:
@@ -105,6 +105,8 @@ def misplace_file(deployment: Deployment) -> None:
     """The SQLite file is moved away without its log, the node is started, and the file is put back over whatever is there."""
     if deployment.database:
         return lose_volume(deployment)
+    if random.random() < 0.3:
+        return delete_log(deployment)
     (host,) = deployment.hosts
 
     # With the callers away, only the start itself can do harm.
@@ -120,6 +122,23 @@ def misplace_file(deployment: Deployment) -> None:
         return nodes.start(deployment, host)
 
 
+def delete_log(deployment: Deployment) -> None:
+    """The node is killed, and somebody cleans away its `-wal`. That loses everything since the last checkpoint."""
+    (host,) = deployment.hosts
+    store = store_of(deployment)
+    since = books.now()
+    wait_for("a checkpoint completes", lambda: not store.select("PRAGMA wal_checkpoint(FULL)")[0]["busy"])
+    nodes.let_callers_work()
+
+    nodes.kill(host)
+    Host(host).run(f"rm -f {Sqlite.FILE}-wal {Sqlite.FILE}-shm; sync data")
+    until = books.now()
+
+    nodes.start(deployment, host)
+    is_accepted = nodes.resume_after_loss(deployment)
+    books.record(Loss(since, until, books.now(), is_accepted))
+
+
 def start_with_wrong_setting(deployment: Deployment) -> None:
     """One node is restarted with a setting that does not fit its store or its peers."""
     host = random.choice(deployment.hosts)
@@ -129,16 +148,21 @@ def start_with_wrong_setting(deployment: Deployment) -> None:
         {"store.url": deployment.url(host, "postgres") if deployment.database else "sqlite:data/mistyped.db"},
         {"netting.credit.places": 4},
         {"issuance.width": 2},
-        {"cluster.cluster_name": "mistyped"},
     ]
+    # The cluster's own token may depend on its name, and callers do not repeat a call that gets 401.
+    if not deployment.is_minimal:
+        mistakes.append({"cluster.cluster_name": "mistyped"})
     if not deployment.is_cluster:
         mistakes.append({"cluster.node_id": "renamed", "netting.nodes": ["renamed"], "issuance.issuer": "renamed"})
 
     nodes.stop_or_kill(host)
-    nodes.start(deployment, host, random.choice(mistakes))
+    mistake = random.choice(mistakes)
+    nodes.start(deployment, host, mistake)
     overlook(deployment, [host])
 
     nodes.stop_or_kill(host)
+    if deployment.database and "cluster.node_id" in mistake:
+        forget_member(deployment, "renamed")
     nodes.start(deployment, host)
 
 

@@ -4,13 +4,14 @@ import json
 import random
 import re
 import signal
+import socket
 import time
 from pathlib import Path
 from typing import Any
 
 from api import call, request
 from assertions import wait_for
-from deployment import PEER_NAME, Deployment
+from deployment import PEER_NAME, Deployment, variable
 from hosts import Host, Ran, run_here
 from payments import covered, new_key, try_to_send
 
@@ -23,10 +24,15 @@ NEW_KEY = "openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes"
 def command(deployment: Deployment, host: str, arguments: str = "") -> str:
     release = deployment.releases[deployment.installed[host]]
     line = f"{release.path} --config firedrill.toml {arguments}".strip()
+    if deployment.is_minimal:
+        return line
 
-    # Later releases need a token, for which the file of 0.1.0 has no key.
-    needs_token = deployment.configured.is_first and not release.is_first
-    return f"env FIREDRILL_SERVER__WRITE_TOKENS={deployment.tokens[0]} {line}" if needs_token else line
+    # What this release needs in order to listen beyond loopback, if the file of an earlier one has no key for it.
+    needed = {"server.write_tokens": deployment.tokens[0]}
+    if not deployment.has_tls:
+        needed["server.allow_plain_http"] = "true"
+    added = [key for key in needed if release.has_setting(key) and not deployment.configured.has_setting(key)]
+    return " ".join(["env", *(f"{variable(key)}={needed[key]}" for key in added), line]) if added else line
 
 
 def has_flag(deployment: Deployment, host: str, flag: str) -> bool:
@@ -73,7 +79,21 @@ def credentials(deployment: Deployment) -> dict[str, str]:
 def prepare(deployment: Deployment, host: str) -> None:
     """Makes a machine ready for its first node."""
     Host(host).run("mkdir -p data state/position archive backups; sync data state/position state archive backups .")
-    Host(host).write(credentials(deployment) | (new_certificate() if deployment.is_cluster else {}))
+    if deployment.is_minimal:
+        # Without tokens in its file, a node listens only on loopback. Callers reach it as through a sidecar.
+        listener = f"TCP-LISTEN:3000,bind={socket.gethostbyname(host)},fork,reuseaddr,nodelay"
+        Host(host).start("proxy", f"exec socat -lf /dev/null {listener} TCP:127.0.0.1:3000,nodelay")
+    else:
+        Host(host).write(credentials(deployment) | (new_certificate() if deployment.is_cluster else {}))
+
+
+def learn_token(deployment: Deployment) -> None:
+    """Without tokens in the file, callers get the cluster's own from one node."""
+    release = deployment.releases["current"]
+    if deployment.is_minimal and not release.is_before_0_2_0:
+        host = deployment.hosts[0]
+        deployment.tokens = [Host(host).run(f"{release.path} --config firedrill.toml --print-token").strip()]
+        deployment.save()
 
 
 def configure(deployment: Deployment, host: str, mistakes: dict[str, Any] | None = None) -> None:
@@ -158,33 +178,35 @@ def accept_loss(deployment: Deployment, host: str) -> bool:
     return re.search(r"lacks [1-9]", output) is not None
 
 
-def resume_after_loss(deployment: Deployment) -> bool:
-    """Accepts whatever loss the nodes refuse, until all serve. Returns whether any has refused or reported one."""
-    is_noticed = False
+def resume_after_loss(deployment: Deployment, has_accepted: bool = False) -> bool:
+    """Accepts whatever loss the nodes refuse, until all serve. Returns whether a loss was both named and accepted."""
+    is_named = False
     began = time.monotonic()
     probe = covered(None)
 
     def have_resumed() -> bool:
-        nonlocal is_noticed
+        nonlocal is_named, has_accepted
         # For a few seconds, the health of a node may still be that of the former store.
         is_serving = not health(deployment) and all(try_to_send(deployment, host, probe) for host in deployment.hosts)
         for host in deployment.hosts:
             store = component(deployment, host, "store")
-            is_noticed |= store.get("lost_transactions", 0) > 0
+            is_named |= store.get("lost_transactions", 0) > 0
 
             # On SQLite, a node that refuses the ledger does not start.
             has_no_start = not store and not deployment.database and time.monotonic() > began + 2
             if has_no_start:
                 stop(host)
-                is_noticed |= accept_loss(deployment, host)
+                is_named |= accept_loss(deployment, host)
+                has_accepted = True
                 start(deployment, host)
                 time.sleep(1)
             elif any(cause in json.dumps(store.get("faults")) for cause in NEED_ACCEPTANCE):
-                is_noticed |= accept_loss(deployment, host)
+                is_named |= accept_loss(deployment, host)
+                has_accepted = True
         return is_serving
 
     wait_for("nodes resume once their loss is accepted", have_resumed, lambda: health(deployment))
-    return is_noticed
+    return is_named and has_accepted
 
 
 def await_list(deployment: Deployment, name: str, expected: list[str]) -> None:
@@ -200,8 +222,20 @@ def await_list(deployment: Deployment, name: str, expected: list[str]) -> None:
     wait_for(name, lambda: all(map(is_expected, lists())), lists)
 
 
+def settle_open_sessions(deployment: Deployment) -> None:
+    """Asks each node to settle its own sessions, which by default would stay open for a minute. It leaves real orphans alone."""
+    listed = request(deployment, random.choice(deployment.hosts), "GET", "/netting/orphans")
+    sessions = [orphan["session"] for orphan in listed.body["orphans"]] if listed.status == 200 else []
+
+    for scope in sorted({session.split(":")[1] for session in sessions}):
+        for host in deployment.hosts:
+            request(deployment, host, "POST", f"/netting/scopes/{scope}/settle")
+
+
 def await_settled(deployment: Deployment) -> None:
     def unsettled() -> Any:
+        if deployment.is_minimal:
+            settle_open_sessions(deployment)
         return call(deployment, deployment.hosts[0], "/netting/orphans")["orphans"]
 
     wait_for("every session is settled", lambda: not unsettled(), unsettled)

@@ -11,6 +11,7 @@ import books
 import callers
 import nodes
 import routes
+import servers
 from api import call, request
 from assertions import always, wait_for
 from books import Ageing, Loss
@@ -64,9 +65,6 @@ def change_settings(deployment: Deployment) -> None:
 
 def restore(deployment: Deployment) -> None:
     """Goes back to a backup, with `--accept-loss` either before the start or once the nodes refuse it."""
-    if not deployment.database and random.random() < 0.3:
-        return restore_without_state_folder(deployment)
-
     store = store_of(deployment)
     name, since = "nightly", deployment.nightly_backup_at
     if since is None or random.random() < 0.6:
@@ -81,40 +79,19 @@ def restore(deployment: Deployment) -> None:
 
     nodes.stop_all(deployment)
     store.restore(name)
-    is_noticed = random.random() < 0.3 and nodes.accept_loss(deployment, random.choice(deployment.hosts))
+    # The node's container is created anew. What it knows of its ledger then has to be on the ledger's volume.
+    if not deployment.database and random.random() < 0.3:
+        Host(host).run("find state -type f -delete; sync --file-system state")
+        deployment.has_outdated_copy = False
+        deployment.save()
+
+    accepts_first = random.random() < 0.3
+    is_accepted = accepts_first and nodes.accept_loss(deployment, random.choice(deployment.hosts))
     until = books.now()
 
     nodes.start_all(deployment)
-    is_noticed |= nodes.resume_after_loss(deployment)
-    return books.record(Loss(since, until, books.now(), is_noticed))
-
-
-def restore_without_state_folder(deployment: Deployment) -> None:
-    """A node on SQLite then serves the older ledger, and has to report the loss."""
-    (host,) = deployment.hosts
-    store = store_of(deployment)
-    without_folder = {"store.state_folder": None}
-    deployment.has_outdated_copy, deployment.nightly_backup_at = False, None
-    deployment.save()
-
-    nodes.stop(host)
-    Host(host).run("rm -f state/position/*; sync state/position")
-    nodes.start(deployment, host, without_folder)
-    nodes.await_service(deployment)
-
-    since = books.now()
-    store.back_up("latest")
-    nodes.let_callers_work()
-    nodes.stop_or_kill(host)
-    store.restore("latest")
-    until = books.now()
-
-    nodes.start(deployment, host, without_folder)
-    nodes.await_service(deployment)
-    health = api.answer(deployment, host, "GET", "/health").body
-    lost = health["components"].get("store", {}).get("details", {}).get("lost_transactions", 0)
-    books.record(Loss(since, until, books.now(), is_noticed=lost > 0))
-    nodes.roll(deployment)
+    is_accepted |= nodes.resume_after_loss(deployment, accepts_first)
+    books.record(Loss(since, until, books.now(), is_accepted))
 
 
 def roll_back_and_upgrade(deployment: Deployment) -> None:
@@ -126,6 +103,10 @@ def roll_back_and_upgrade(deployment: Deployment) -> None:
         return routine(deployment)
 
     nodes.stop_all(deployment)
+    has_known_defects = deployment.database and earlier.configured.is_before_0_2_0
+    if has_known_defects:
+        servers.reload_with(deployment, "previous-release.conf", servers.PREVIOUS_RELEASE_SETTINGS)
+
     since = earlier.nightly_backup_at
     deployment.nodes, deployment.installed = earlier.nodes, earlier.installed
     deployment.configured_for, deployment.changes = earlier.configured_for, earlier.changes
@@ -135,8 +116,8 @@ def roll_back_and_upgrade(deployment: Deployment) -> None:
 
     store_of(deployment).restore("before-upgrade")
     for host in deployment.hosts:
-        Host(host).run("rm -f state/position/* data/*.position; sync state/position data")
-    books.record(Loss(since, books.now(), books.now(), is_noticed=True))
+        Host(host).run("find state data -name '*.position' -delete; sync --file-system state")
+    books.record(Loss(since, books.now(), books.now(), is_accepted=True))
     deployment.save()
     nodes.start_all(deployment)
     nodes.resume_after_loss(deployment)
@@ -150,6 +131,8 @@ def roll_back_and_upgrade(deployment: Deployment) -> None:
         nodes.let_callers_work()
     nodes.resume_after_loss(deployment)
     adopt_current_settings(deployment)
+    if has_known_defects:
+        servers.reload_with(deployment, "previous-release.conf", "")
 
 
 def replace_store_secret(deployment: Deployment) -> None:

@@ -14,6 +14,8 @@ from deployment import Deployment
 
 # The set-up gives each of these more than the callers can spend.
 WALLETS = ["wallet:ann", "wallet:bob", "wallet:cy", "wallet:dee"]
+# The set-up fills this purse before its backups, and empties it after them. Callers keep trying to pay from it.
+SAVINGS = Payment("payment-savings", None, "external:bank", "wallet:savings", 100, Outcome.POSTED)
 # Each node of the cluster owns one.
 SCOPES = ["world-1", "world-13", "world-2"]
 # The refusals that decide nothing.
@@ -36,11 +38,16 @@ def new_key() -> str:
     return f"{random.getrandbits(48):012x}"
 
 
+def new_payment_key() -> str:
+    """The drill files search the log of PostgreSQL for the prefix."""
+    return f"payment-{new_key()}"
+
+
 def new_payment(
     scope: str | None, payer: str, payee: str, minor: int, expected: Outcome | None, funded_by: Payment | None = None
 ) -> Payment:
     funding_key = funded_by.key if funded_by else None
-    payment = Payment(new_key(), scope, payer, payee, minor, expected, funding_key, books.now())
+    payment = Payment(new_payment_key(), scope, payer, payee, minor, expected, funding_key, books.now())
     books.record(payment)
     return payment
 
@@ -49,9 +56,13 @@ def covered(scope: str | None) -> Payment:
     payer, payee = random.sample(WALLETS, 2)
     minor = random.randint(1, 999)
     points = random.choice([0, 0, minor])
-    payment = Payment(new_key(), scope, payer, payee, minor, Outcome.POSTED, None, books.now(), points)
+    payment = Payment(new_payment_key(), scope, payer, payee, minor, Outcome.POSTED, None, books.now(), points)
     books.record(payment)
     return payment
+
+
+def from_savings() -> Payment:
+    return new_payment(None, SAVINGS.payee, random.choice(WALLETS), SAVINGS.minor, None, SAVINGS)
 
 
 def path_of(payment: Payment) -> str:

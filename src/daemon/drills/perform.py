@@ -10,6 +10,7 @@ import damage
 import mistakes
 import nodes
 import operations
+import servers
 import topology
 from assertions import guarded
 from deployment import Deployment
@@ -22,6 +23,7 @@ PROCEDURES: dict[str, Callable[[Deployment], None]] = {
     "store-secret": operations.replace_store_secret,
     "rotate": operations.rotate_credentials,
     "archive": operations.archive,
+    "upkeep": servers.keep_up,
     "failover": topology.fail_over,
     "lossy-failover": topology.fail_over_with_loss,
     "move": topology.move_to_postgres,
@@ -53,6 +55,7 @@ def main() -> None:
     callers.BUSY.touch()
     books.record(books.Procedure(name, name in SEAMLESS, began_at))
 
+    servers.draw_settings()
     PROCEDURES[name](Deployment.load())
     nodes.await_service(Deployment.load())
 

@@ -5,6 +5,7 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from itertools import pairwise
 from typing import Any
+from urllib.parse import quote
 
 import books
 from api import answer, call, request
@@ -21,13 +22,16 @@ SPREAD_S = 6
 def check_tokens(deployment: Deployment, transfer: Payment) -> None:
     """The transfer is decided already, so none of these calls changes a balance."""
     stranger = "a-token-that-nobody-has"
-    cases = [
-        (stranger, "GET", "/netting/balances", 401),
-        (stranger, "POST", path_of(transfer), 401),
-        (READ_TOKEN, "GET", "/netting/balances", 200),
-        (READ_TOKEN, "POST", path_of(transfer), 403),
-    ]
-    if deployment.configured.has_setting("server.payment_tokens"):
+    cases = [(token, "POST", path, 401) for token in [stranger, ""] for path in [path_of(transfer), "/issuance/pause"]]
+    if deployment.is_minimal:
+        cases += [("", "GET", "/netting/balances", 200)]
+    else:
+        cases += [
+            (stranger, "GET", "/netting/balances", 401),
+            (READ_TOKEN, "GET", "/netting/balances", 200),
+            (READ_TOKEN, "POST", path_of(transfer), 403),
+        ]
+    if "server.payment_tokens" in deployment.settings(deployment.hosts[0]):
         operation = random.choice(["/issuance/pause", "/netting/reconcile", "/netting/sweep", "/netting/nodes/x/evict"])
         cases += [(PAYMENT_TOKEN, "POST", path_of(transfer), 200), (PAYMENT_TOKEN, "POST", operation, 403)]
 
@@ -55,7 +59,7 @@ def check_balance_pages(deployment: Deployment) -> None:
     after = random.choice(accounts)
 
     # The first credit to an account may come between the two calls.
-    page = sorted(set(call(deployment, host, f"/netting/balances?after={after}")["balances"]) & set(accounts))
+    page = sorted(set(call(deployment, host, f"/netting/balances?after={quote(after)}")["balances"]) & set(accounts))
     expected = [account for account in accounts if account > after]
     always(page == expected, "a page of balances continues after its account", after=after, page=page)
 

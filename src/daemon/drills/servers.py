@@ -1,9 +1,11 @@
 """The PostgreSQL servers: a primary and its standby, each with a PgBouncer in front. They are as durable as by default, but small."""
 
+import fcntl
 import random
 import signal
 import socket
 import time
+from pathlib import Path
 
 from assertions import wait_for
 from deployment import PRIMARY, Deployment
@@ -24,7 +26,32 @@ log_checkpoints = off
 autovacuum = off
 # Left to the supervisor, which pauses: on a full disk, PostgreSQL would crash and recover in a tight loop.
 restart_after_crash = off
+include_if_exists = '../drawn.conf'
+include_if_exists = '../previous-release.conf'
 """
+# Each drill draws one line of each group. With none of them has the operator asked for payments in the log.
+DRAWN_SETTINGS = [
+    ["", "array_nulls = off"],
+    ["", "standard_conforming_strings = off"],
+    ["", "default_transaction_isolation = 'repeatable read'", "default_transaction_isolation = serializable"],
+    ["", "plan_cache_mode = force_generic_plan", "plan_cache_mode = force_custom_plan"],
+    ["", "client_min_messages = error"],
+    ["", "transform_null_equals = on"],
+    ["", "exit_on_error = on"],
+    ["", "log_parameter_max_length_on_error = -1"],
+    ["", "bytea_output = escape"],
+    ["", "DateStyle = 'German, DMY'"],
+    ["", "TimeZone = 'Pacific/Chatham'"],
+    ["", "log_min_duration_statement = 100ms\nlog_parameter_max_length = 0\nlog_lock_waits = on"],
+]
+# While a release before 0.2.0 runs, these hide its known defects.
+PREVIOUS_RELEASE_SETTINGS = """
+log_min_messages = panic
+array_nulls = on
+exit_on_error = off
+"""
+# It exists once this drill has drawn its settings.
+DRAWN = Path("drawn")
 # As docs/cluster/operate.md asks for.
 PGBOUNCER = """
 [databases]
@@ -50,6 +77,52 @@ def start(server: str) -> None:
     Host(server).start(UNIT, "rm -f pgdata/postmaster.pid; exec postgres -D pgdata", signal.SIGINT)
 
 
+def reload_with(deployment: Deployment, file: str, settings: str) -> None:
+    for server in deployment.servers:
+        Host(server).write({file: settings})
+        # A server that is down reads the file at its start.
+        Host(server).try_to_run("pg_ctl -D pgdata reload")
+
+
+def draw_settings() -> None:
+    """Gives the servers the settings of this drill, once the ledger is on them. A thousand seeds share a set-up, so that cannot do it."""
+    # A supervisor takes the requests of one operator at a time, so procedures wait here.
+    with Path("drawing.lock").open("a") as lock:
+        fcntl.flock(lock, fcntl.LOCK_EX)
+        deployment = Deployment.load()
+        if DRAWN.exists() or not deployment.database:
+            return
+
+        lines = [line for line in map(random.choice, DRAWN_SETTINGS) if line]
+        print(f"operator: PostgreSQL has {deployment.encoding} and {lines}")
+        reload_with(deployment, "drawn.conf", "\n".join(lines) + "\n")
+
+        if random.random() < 0.5:
+            print("operator: publish all tables")
+            publish = "DROP PUBLICATION IF EXISTS everything; CREATE PUBLICATION everything FOR ALL TABLES"
+            Postgres(deployment.servers[0], deployment.database).execute(publish)
+        DRAWN.touch()
+
+
+def keep_up(deployment: Deployment) -> None:
+    """Routine maintenance of the database under running nodes. It loses nothing, so no node may need the operator afterwards."""
+    assert deployment.database
+    store = Postgres(deployment.servers[0], deployment.database)
+    statement = random.choice(
+        ["VACUUM (FULL, FREEZE)", "VACUUM (FREEZE, ANALYZE)", "REINDEX SCHEMA public", None, None]
+    )
+    print(f"operator: {statement or 'pg_repack'}")
+    if statement:
+        store.execute(statement)
+        return
+
+    # Dropping the extension also removes what an interrupted run has left.
+    drop = "DROP EXTENSION IF EXISTS pg_repack CASCADE"
+    create = store.psql(deployment.database, f"{drop}; CREATE EXTENSION pg_repack")
+    run_here(f"{create}timeout 60 pg_repack --elevel WARNING --dbname {store.address(deployment.database)}")
+    store.execute(drop)
+
+
 def crash(server: str) -> None:
     """Stops it without a checkpoint, and without waiting for its standby."""
     Host(server).stop(UNIT, signal.SIGQUIT)
@@ -72,9 +145,10 @@ def administer(server: str, sql: str) -> str:
     return run_here(Postgres(server, "postgres").psql("postgres", sql)).strip()
 
 
-def create_primary(server: str) -> None:
+def create_primary(server: str, encoding: str) -> None:
     host = Host(server)
-    host.run("initdb -D pgdata --no-sync --no-locale --encoding UTF8 --auth trust --wal-segsize 1 --username drill")
+    options = f"--no-sync --no-locale --encoding {encoding} --auth trust --wal-segsize 1 --username drill"
+    host.run(f"initdb -D pgdata {options}")
     rules = "host all all all trust\nhost replication all all trust\n"
     host.write({"pgdata/postgresql.conf": SETTINGS, "pgdata/pg_hba.conf": rules})
 

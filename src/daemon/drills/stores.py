@@ -30,6 +30,13 @@ def store_of(deployment: Deployment) -> Store:
     return Postgres(deployment.servers[0], deployment.database) if deployment.database else Sqlite(deployment)
 
 
+def forget_member(deployment: Deployment, node: str) -> None:
+    """A retired node would count against the majority that activates a copy."""
+    store = store_of(deployment)
+    if store.select("SELECT 1 FROM pg_tables WHERE tablename = 'ledger_members'"):
+        store.execute(f"DELETE FROM ledger_members WHERE node = '{node}'")
+
+
 class Sqlite:
     FILE = "data/firedrill.db"
     COPY = "backups/copy.db"

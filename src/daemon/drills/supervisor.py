@@ -165,6 +165,8 @@ def main() -> None:
     HOME.mkdir(exist_ok=True)
     os.chown(HOME, USER_ID, USER_ID)
     os.chdir(HOME)
+    # The default state folder of a node is then on the same volume as the configured one.
+    os.environ["XDG_STATE_HOME"] = str(HOME / "state")
     # PostgreSQL refuses to run as root. The saved id lets this process still set the clock.
     os.setresuid(USER_ID, USER_ID, 0)
 

@@ -13,7 +13,7 @@ from deployment import Deployment
 from install import pay_in_every_scope
 from mistakes import overlook
 from payments import new_key
-from stores import Postgres, Sqlite, store_of
+from stores import Postgres, Sqlite, forget_member
 
 
 def fail_over(deployment: Deployment) -> None:
@@ -51,8 +51,8 @@ def fail_over_with_loss(deployment: Deployment) -> None:
         nodes.let_callers_work()
         until = promote_standby(deployment)
 
-    is_noticed = nodes.resume_after_loss(deployment)
-    books.record(Loss(since, until, books.now(), is_noticed, has_eviction=has_eviction))
+    is_accepted = nodes.resume_after_loss(deployment)
+    books.record(Loss(since, until, books.now(), is_accepted, has_eviction=has_eviction))
     servers.create_standby(primary, standby)
 
     # All at once, so that no node can get the issuance rows that the standby lacked from the memory of another.
@@ -90,7 +90,7 @@ def move_database(deployment: Deployment) -> None:
     original.load("moved", deployment.database)
     deployment.save()
 
-    # With state folders, the members activate the copy by themselves.
+    # The members activate the copy by themselves.
     nodes.start_all(deployment)
 
 
@@ -118,6 +118,7 @@ def move_to_postgres(deployment: Deployment) -> None:
         nodes.maintain(deployment, host, move)
 
     deployment.save()
+    servers.draw_settings()
 
     # The unit still has the old URL at first.
     if random.random() < 0.5:
@@ -137,16 +138,10 @@ def rename_nodes(deployment: Deployment) -> None:
     deployment.save()
 
     # A renamed node gets a new schema. It recovers only those rows from the old one that have been credited.
-    books.record(Loss(0, books.now(), books.now(), is_noticed=True, has_payments=False))
+    books.record(Loss(0, books.now(), books.now(), is_accepted=True, has_payments=False))
     for node in retired:
         forget_member(deployment, node)
     nodes.start_all(deployment)
-
-
-def forget_member(deployment: Deployment, node: str) -> None:
-    store = store_of(deployment)
-    if store.select("SELECT 1 FROM pg_tables WHERE tablename = 'ledger_members'"):
-        store.execute(f"DELETE FROM ledger_members WHERE node = '{node}'")
 
 
 def add_and_remove_node(deployment: Deployment) -> None:
