@@ -226,8 +226,10 @@ def keep_following(is_over: threading.Event) -> None:
     follower.save()
 
 
-def keep_settling(is_over: threading.Event) -> None:
-    while not is_over.wait(2):
+def keep_settling() -> None:
+    """It outlasts the drill, since the last calls may still wait for pending money."""
+    while True:
+        time.sleep(2)
         nodes.settle_open_sessions(Deployment.load())
 
 
@@ -245,7 +247,7 @@ def main() -> None:
     is_over = threading.Event()
     works = [end_with_the_drill, keep_following, *[keep_calling] * CALLERS]
     if Deployment.load().is_minimal:
-        works.append(keep_settling)
+        threading.Thread(target=guarded, args=[keep_settling], daemon=True).start()
     concurrently(servers.draw_settings, *(partial(work, is_over) for work in works))
 
 

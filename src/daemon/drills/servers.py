@@ -116,10 +116,15 @@ def keep_up(deployment: Deployment) -> None:
         store.execute(statement)
         return
 
+    # pg_repack cannot update its own working tables while all tables are published.
+    store.execute("DROP PUBLICATION IF EXISTS everything")
+
     # Dropping the extension also removes what an interrupted run has left.
     drop = "DROP EXTENSION IF EXISTS pg_repack CASCADE"
     create = store.psql(deployment.database, f"{drop}; CREATE EXTENSION pg_repack")
-    run_here(f"{create}timeout 60 pg_repack --elevel WARNING --dbname {store.address(deployment.database)}")
+    # It takes no connection string, and so no keepalives. The timeout ends its wait for a server that has lost power.
+    address = f"--host {store.server} --username drill --dbname {store.database}"
+    run_here(f"{create}timeout 60 pg_repack --elevel WARNING --schema public {address}")
     store.execute(drop)
 
 
