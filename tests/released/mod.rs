@@ -80,10 +80,14 @@ fn fields_gone(at: &str, then: &Value, now: &Value) -> Vec<String> {
 }
 
 #[test]
-fn the_scenario_files_of_each_release_are_valid() {
+fn the_scenario_files_of_each_release_are_valid_unless_they_rely_on_the_former_default_of_failover() {
     for release in releases() {
         let (code, out, err) = firedrill(&["validate"], &[release.join("scenarios")]);
-        assert_eq!(code, 0, "{out}{err}");
+
+        let said = out + &err;
+        let problems = Vec::from_iter(said.lines().filter(|line| line.contains('×')));
+        assert_eq!(code == 0, problems.is_empty(), "{said}");
+        assert!(problems.iter().all(|problem| problem.contains("`failover` is off")), "{said}");
     }
 }
 

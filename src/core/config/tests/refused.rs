@@ -36,6 +36,9 @@ fn a_value_of_the_wrong_type_says_what_was_expected_and_what_was_found() {
             Kind::Facts => (["['text']"].as_slice(), "must be a list of facts"),
             Kind::HostNames => (["['text']"].as_slice(), "must be a list of host names"),
             Kind::Secrets | Kind::Tokens => (["['text']"].as_slice(), "must be a list of strings"),
+            Kind::FilePath if key.name == "state_folder" => {
+                (["\"text\""].as_slice(), "must be the path of a folder")
+            }
             Kind::FilePath => (["\"text\""].as_slice(), "must be the path of a file"),
             Kind::StoreUrl => (["\"text\""].as_slice(), "must be a url, but is of type"),
             Kind::Decimal => (["\"text\""].as_slice(), "must be a decimal in quotes"),
