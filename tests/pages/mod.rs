@@ -64,6 +64,7 @@ const ELSEWHERE: &[(&str, &str)] = &[
     ("firedrill run first-drill.toml", "needs a server; sim/host/tests drills one"),
     ("cargo run --release -p firedrill-daemon", "src/daemon/tests/page.rs"),
     ("export FIREDRILL_", "src/daemon/tests/page.rs"),
+    ("export TOKEN=", "src/daemon/tests/page.rs"),
     ("firedrilld", "src/daemon/tests/page.rs"),
     ("curl ", "src/daemon/tests/page.rs"),
     ("openssl ", "src/daemon/tests/page.rs"),

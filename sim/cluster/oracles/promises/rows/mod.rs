@@ -9,6 +9,7 @@ pub(super) mod gossip;
 pub(super) mod health;
 pub(super) mod issuance;
 pub(super) mod netting;
+mod refusals;
 pub(super) mod shutdown;
 pub(super) mod takeover;
 pub(super) mod verification;

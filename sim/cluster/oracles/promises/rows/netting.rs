@@ -9,12 +9,13 @@ use crate::oracles::promises::ledger::{PATIENCE, Session};
 use crate::oracles::promises::row::{
     Check, Due, Evidence, Issuing, Needs, Paying, Promise, Simulates, Timed,
 };
+use crate::oracles::promises::rows::refusals;
 use crate::oracles::promises::settings::{Settings, millis, seconds};
 use crate::oracles::promises::situation::{Situation, deposit, ms, store};
 use crate::planning::planned::{call, one};
-use crate::scenario::catalog::{action, on};
+use crate::scenario::catalog::on;
 use crate::scenario::engines::TAKEOVER_AFTER;
-use crate::scenario::model::{Action, HostIx, Target, Transfers, Value, Work};
+use crate::scenario::model::{HostIx, Target, Transfers, Value, Work};
 
 const ANY: Needs = Needs::netting(1..=3, Paying::Any);
 pub(super) const WHOLE: Needs = ANY.on(Simulates::WholeNode);
@@ -124,7 +125,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         claim: "A key gets its original answer again, also after a restart, or `OP.CONFLICT` if the legs differ.",
         source: ACCEPTING,
         needs: ANY,
-        situation: reuse_a_key,
+        situation: refusals::reuse_a_key,
         check: refusal("OP.CONFLICT"),
     },
     Promise {
@@ -132,7 +133,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         claim: "A wallet that cannot pay gets `INSUFFICIENT_FUNDS`, and the key keeps that answer after the wallet is funded.",
         source: ACCEPTING,
         needs: ANY,
-        situation: overdraw,
+        situation: refusals::overdraw,
         check: refusal("INSUFFICIENT_FUNDS"),
     },
     Promise {
@@ -140,7 +141,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         claim: "Money of an unsettled session gives `FUNDS.PENDING` in other scopes, and holds up the rest of a batch.",
         source: "src/core/spec/netting.md, Batches",
         needs: ANY,
-        situation: spend_pending_money,
+        situation: refusals::spend_pending_money,
         check: refusal("FUNDS.PENDING"),
     },
     Promise {
@@ -148,7 +149,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         claim: "A batch that meets a closed session goes to the next one in the same order.",
         source: ACCEPTING,
         needs: Needs::netting(2..=3, Paying::Any),
-        situation: batch_into_a_closed_session,
+        situation: refusals::batch_into_a_closed_session,
         check: Check::Invariant {
             rule: "reference_model",
             evidence: Evidence::State(|facts| facts.ledger.has_resubmitted_batch),
@@ -182,7 +183,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         claim: "A node refuses a scope that it does not own with `SESSION.MISROUTED`, also after the list has changed.",
         source: "src/core/spec/netting.md, List changes",
         needs: Needs::netting(2..=3, Paying::Any),
-        situation: change_the_list,
+        situation: refusals::change_the_list,
         check: refusal("SESSION.MISROUTED"),
     },
     Promise {
@@ -190,7 +191,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         claim: "A session whose journal was altered gives `CHAIN.BROKEN`, and nothing of it is posted.",
         source: "src/core/spec/netting.md, The hash chain",
         needs: ANY,
-        situation: alter_a_journal,
+        situation: refusals::alter_a_journal,
         check: refusal("CHAIN.BROKEN"),
     },
     Promise {
@@ -198,7 +199,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         claim: "An altered balance gives `LEDGER.ALTERED` until a `reconcile`, while other payments continue.",
         source: "src/core/spec/netting.md, What is altered",
         needs: ANY,
-        situation: alter_a_balance,
+        situation: refusals::alter_a_balance,
         check: refusal("LEDGER.ALTERED"),
     },
     Promise {
@@ -206,7 +207,7 @@ pub(in crate::oracles::promises) const PROMISES: &[Promise] = &[
         claim: "A follower of the feed gets `HISTORY.CHANGED` if a settlement that it has seen is lost, and health counts the loss.",
         source: "src/core/spec/netting.md, Results",
         needs: WHOLE,
-        situation: lose_a_settlement,
+        situation: refusals::lose_a_settlement,
         check: refusal("HISTORY.CHANGED"),
     },
 ];
@@ -478,84 +479,6 @@ fn issued_is_credited(facts: &Facts, host: HostIx) -> Option<Due> {
     (is_growing && usable_from(facts, host)? <= credited_at).then_some(Due::new(credited_at, false))
 }
 
-/// Plans steps one after another on a healthy cluster without other clients.
-fn script(situation: &mut Situation, steps: impl IntoIterator<Item = Action>) {
-    situation.is_scripted = true;
-    let mut at_ms = situation.calm_ms();
-
-    for step in steps {
-        let pause_ms = if step.is("restart") { ms(situation.settings.verification()) } else { 100 };
-        situation.at(at_ms, step);
-        at_ms += pause_ms;
-    }
-}
-
-fn reuse_a_key(situation: &mut Situation) {
-    let op = situation.draw.pick(&["record", "transfer"]);
-    let first = deposit(op).with("key", "order");
-    let between = situation.draw.pick(&[0, 1, 2]);
-    let between = [call("settle"), on("restart", Target::ALL)].into_iter().take(between);
-
-    let repeats =
-        [first.clone(), first.clone().with("amount", Value::Count(6)), first.clone(), call("balances")];
-    script(situation, [first].into_iter().chain(between).chain(repeats));
-}
-
-fn overdraw(situation: &mut Situation) {
-    let op = situation.draw.pick(&["record", "transfer"]);
-    let spend = |key: &str, amount| call(op).with("key", key).with("amount", Value::Count(amount));
-    let lookup = call(if op == "record" { "find_movement" } else { "find_transfer" }).with("key", "too-much");
-
-    let fund = deposit("transfer");
-    let steps = [
-        fund.clone(),
-        spend("too-much", 6),
-        spend("exact", 5),
-        spend("one-more", 1),
-        fund.clone(),
-        fund,
-        spend("too-much", 6),
-        lookup,
-    ];
-    script(situation, steps);
-}
-
-fn spend_pending_money(situation: &mut Situation) {
-    let spend = call("batch")
-        .with("amount", Value::Count(5))
-        .with("count", Value::Count(situation.draw.between(2, 4)));
-    let settle = call("settle").with("scope", "s1");
-    script(situation, [deposit("record").with("scope", "s1"), spend.clone(), settle, spend]);
-}
-
-fn batch_into_a_closed_session(situation: &mut Situation) {
-    // A request with one movement has no order.
-    situation.require(situation.netting().batch_max > 1, "a batch_max above 1");
-    situation.configure(|netting| netting.batch_max = netting.batch_max.max(2));
-
-    let batch = call("batch")
-        .with("amount", Value::Count(5))
-        .with("count", Value::Count(situation.draw.between(2, 9)));
-
-    situation.is_scripted = true;
-    let mut at_ms = situation.calm_ms();
-    situation.at(at_ms, deposit("transfer"));
-
-    // At least one of two nodes is not the writer, and closes the session behind its back.
-    for (closer, is_queued) in [(0, true), (1, true), (0, false), (1, false)] {
-        let opener = deposit("record").with("key", format!("opener-{at_ms}").as_str());
-        situation.at(at_ms + 100, opener.clone());
-        situation.at(at_ms + 200, call("recover").with("on", one(HostIx(closer))));
-
-        // The batch queues behind a repeated key, so that one request carries all of it. Otherwise its first movement goes alone.
-        at_ms += 300;
-        if is_queued {
-            situation.at(at_ms, opener);
-        }
-        situation.at(at_ms, batch.clone());
-    }
-}
-
 fn fill_a_session(situation: &mut Situation) {
     // The session has to fill up before it expires.
     situation.tune(|netting| {
@@ -569,7 +492,7 @@ fn fill_a_session(situation: &mut Situation) {
 
     let batch = |count| call("batch").with("count", Value::Count(count));
     let rest = situation.draw.between(96, 110);
-    script(situation, [deposit("transfer"), batch(4_000), batch(rest)]);
+    refusals::script(situation, [deposit("transfer"), batch(4_000), batch(rest)]);
     situation.wait_for(filling_ms);
 }
 
@@ -588,64 +511,4 @@ fn withdraw(situation: &mut Situation) {
     let spec = Transfers { scopes, wallets: 4, fund: 200, withdrawals_ppm: 300_000, ..Transfers::USUAL };
     situation.work(Work::Transfer(spec), 20);
     situation.wait_until(1_500);
-}
-
-fn change_the_list(situation: &mut Situation) {
-    situation.is_scripted = true;
-    let newcomer = situation.newcomer();
-    let at_ms = situation.when_calm(on("add_node", one(newcomer)));
-
-    // The new list takes up to 3 s to reach each node.
-    for round_ms in [at_ms - 200, at_ms + 1_500, at_ms + 3_500] {
-        for scope in ["s0", "s1", "s2"] {
-            situation.at(round_ms, deposit("record").with("scope", scope).with("on", Target::ALL));
-        }
-    }
-}
-
-fn alter_a_journal(situation: &mut Situation) {
-    let payment = deposit("record").with("key", "altered");
-    let tamper = action("tamper_journal").with("scope", "s0");
-    script(situation, [payment, tamper, call("settle"), call("recover"), call("sweep"), call("balances")]);
-}
-
-fn alter_a_balance(situation: &mut Situation) {
-    let tamper = action("tamper_balance").with("account", "wallet:0");
-    let spend = call(situation.draw.pick(&["record", "transfer"]));
-    let other = deposit("transfer").with("payee", "wallet:1");
-    let read = call("balances").with("account", "wallet:0");
-    script(
-        situation,
-        [deposit("transfer"), tamper, spend.clone(), other, read.clone(), call("reconcile"), spend, read],
-    );
-}
-
-fn lose_a_settlement(situation: &mut Situation) {
-    situation.is_scripted = true;
-    let at_ms = situation.when_calm(deposit("transfer")) + 100;
-
-    situation.during(at_ms, 2_510, store("unsynced"));
-    situation.at(at_ms + 100, deposit("record"));
-    situation.at(at_ms + 200, deposit("transfer").with("on", Target::ALL));
-    situation.at(at_ms + 300, call("settle"));
-    situation.at(at_ms + 600, call("settlements"));
-    // Most polls of a follower find nothing new.
-    if situation.draw.one_in(2) {
-        situation.at(at_ms + 1_000, call("settlements"));
-    }
-    situation.at(at_ms + 2_500, action("crash_store").with("crash", Value::Truth(true)));
-
-    // A later settlement must not pass for the lost one.
-    situation.accepts_losses_ms = Some(at_ms + 4_000);
-    let back_ms = at_ms + 6_000 + ms(situation.settings.verification());
-    if situation.draw.one_in(2) {
-        situation.at(back_ms, deposit("record"));
-        situation.at(back_ms + 100, call("settle"));
-    }
-    situation.at(back_ms + 300, call("settlements"));
-    situation.at(back_ms + 1_500, call("settlements"));
-
-    // The reference model trusts health only long after the crash.
-    let quiet_ms = at_ms + 31_000 + ms(situation.settings.suspicion);
-    situation.at(quiet_ms, call("status").with("on", Target::ALL));
 }
