@@ -281,7 +281,8 @@ pub fn reference() -> String {
             let default =
                 key.default.map_or_else(|| "no default".to_owned(), |value| format!("default {value}"));
             let _ = writeln!(text, "\n  {}  {}, {default}", key.name, key.kind.type_name());
-            let _ = writeln!(text, "    {}\n    {}", key.env(), key.rule);
+            let _ = writeln!(text, "    {}", key.env());
+            wrap(key.rule, "    ", &mut text);
             wrap(key.doc, "      ", &mut text);
             if key.differing != Differing::Own {
                 wrap(key.differing.text(), "      ", &mut text);

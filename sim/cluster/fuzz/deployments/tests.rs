@@ -61,7 +61,7 @@ fn the_drill_of_each_promise_has_every_setting_of_the_file() {
         "nodes = { count = 4, seeds = 'first', seeds_by_name = true }
         net = { latency = '2ms..7ms', loss = '1%' }
         config.cluster = { push_interval_ms = 400, suspicion_timeout_ms = 1700, cluster_name = 'own' }
-        config.issuance = { issuer = 'b', eligible = ['b', 'c'], silence_z = 50, catchup_max_z = 9 }
+        config.issuance = { issuer = 'b', eligible = ['b', 'c'], failover = true, silence_z = 50, catchup_max_z = 9 }
         step = [{ at = '0s', takeover = true }, { at = '0s', state_folder = 'all' }]
         [config.netting]
         epoch_max_age_ms = 2000

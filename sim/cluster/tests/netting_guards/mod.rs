@@ -357,8 +357,9 @@ fn own_settles_retried(lack: Lack) -> Told {
     rig.record("1", 10);
     rig.answer_all();
     rig.pass(EPOCH);
-    let (id, _) = rig.asks.remove(0);
-    rig.tell(NettingInput::Answered(id, Err(Unavailable)));
+    for (id, _) in std::mem::take(&mut rig.asks) {
+        rig.tell(NettingInput::Answered(id, Err(Unavailable)));
+    }
     rig.pass(RETRY_PAUSE);
     rig.answer_all();
     books(&rig.store)

@@ -263,7 +263,7 @@ fn an_unknown_key_or_section_gets_a_suggestion() {
     helps("[server]\nnode_id = 'a'", "server.node_id", "node_id belongs in [cluster]");
     helps("[clutser]\nenabled = true", "clutser", "did you mean [cluster]?");
     helps("node_id = 'a'", "node_id", "node_id belongs in [cluster]");
-    helps("[vegetables]", "vegetables", "there are [cluster], [server], [issuance]");
+    helps("[vegetables]", "vegetables", "there are [cluster], [server], [health], [issuance]");
 }
 
 #[test]

@@ -298,16 +298,17 @@ fn pay_after_a_crash(situation: &mut Situation) {
     let paid_ms = situation.calm_ms();
     pay_in_each_scope(situation, paid_ms);
 
-    let killed_ms = paid_ms + situation.draw.between(100, 900);
-    situation.at(killed_ms, on("kill", one(HostIx(0))));
-
     // The writer stays down, or it would settle its sessions itself.
+    let (writer, gone_ms) = (one(HostIx(0)), paid_ms + situation.draw.between(100, 900));
     if situation.has_takeover {
-        pay_in_each_scope(situation, killed_ms + ms(TAKEOVER_AFTER) + 3_000);
+        situation.at(gone_ms, on("kill", writer));
+        pay_in_each_scope(situation, gone_ms + ms(TAKEOVER_AFTER) + 3_000);
     } else {
-        situation.at(killed_ms + 1, on("remove_node", one(HostIx(0))));
+        // Only a node that runs can be removed. Without its store, it cannot settle while it shuts down.
+        situation.at(gone_ms, store("away").with("on", writer.clone()));
+        situation.at(gone_ms + 1, on("remove_node", writer));
         // The new list takes up to 3 s to reach each node.
-        pay_in_each_scope(situation, killed_ms + 3_500);
+        pay_in_each_scope(situation, gone_ms + 3_500);
     }
 }
 
