@@ -150,13 +150,12 @@ pub(super) struct PositionWriter {
     /// What the file has. None at the start and after an error, when its last line may be torn.
     saved: Option<Recorded>,
     appended_bytes: usize,
-    /// The file, from an append until the next sync. Opening it for each commit would cost more than the write.
-    unsynced: Option<File>,
+    is_synced: bool,
 }
 
 impl PositionWriter {
     pub(super) const fn new(path: PathBuf) -> Self {
-        Self { path, saved: None, appended_bytes: 0, unsynced: None }
+        Self { path, saved: None, appended_bytes: 0, is_synced: true }
     }
 
     /// Whether this is the position that was written last.
@@ -168,23 +167,22 @@ impl PositionWriter {
     pub(super) fn write(&mut self, position: Recorded) -> io::Result<()> {
         // After a loss, the higher counts have to go.
         let earlier = self.saved.take().filter(|saved| saved.writes.missing_from(&position.writes) == 0);
-        let unsynced = self.unsynced.take();
-        let was_unsynced = unsynced.is_some();
 
         if let Some(earlier) = earlier
             && earlier.writes.reported_total == position.writes.reported_total
             && earlier.writes.acceptance == position.writes.acceptance
             && earlier.served == position.served
             && self.appended_bytes < APPENDED_BYTES_MAX
-            && let Ok(mut file) = unsynced.map_or_else(|| File::options().append(true).open(&self.path), Ok)
+            && let Ok(mut file) = File::options().append(true).open(&self.path)
         {
             let lines = position.lines_since(&earlier.writes);
             file.write_all(lines.as_bytes())?;
             self.appended_bytes += lines.len();
-            self.unsynced = (was_unsynced || !lines.is_empty()).then_some(file);
+            self.is_synced &= lines.is_empty();
         } else {
             position.write(&self.path)?;
             self.appended_bytes = 0;
+            self.is_synced = true;
         }
 
         self.saved = Some(position);
@@ -193,15 +191,10 @@ impl PositionWriter {
 
     /// Records a position, so that it also survives a power loss.
     pub(super) fn write_durably(&mut self, position: Recorded) -> io::Result<()> {
-        // The open file may have been removed, and then has to be written anew.
-        if self.unsynced.is_some() && !self.path.exists() {
-            self.saved = None;
-        }
-
         self.write(position)?;
-        if let Some(Err(why)) = self.unsynced.take().map(|file| file.sync_data()) {
-            self.saved = None;
-            return Err(why);
+        if !self.is_synced {
+            File::options().append(true).open(&self.path)?.sync_data()?;
+            self.is_synced = true;
         }
         Ok(())
     }
