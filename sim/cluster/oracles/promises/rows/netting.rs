@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use firedrill_core::netting::names::Scope;
 use firedrill_core::time::Instant;
 
 use crate::oracles::promises::facts::Facts;
@@ -299,7 +300,8 @@ fn pay_after_a_crash(situation: &mut Situation) {
     pay_in_each_scope(situation, paid_ms);
 
     // The writer stays down, or it would settle its sessions itself.
-    let (writer, gone_ms) = (one(HostIx(0)), paid_ms + situation.draw.between(100, 900));
+    let writer = one(writer_of(situation, "s0"));
+    let gone_ms = paid_ms + situation.draw.between(100, 900);
     if situation.has_takeover {
         situation.at(gone_ms, on("kill", writer));
         pay_in_each_scope(situation, gone_ms + ms(TAKEOVER_AFTER) + 3_000);
@@ -310,6 +312,15 @@ fn pay_after_a_crash(situation: &mut Situation) {
         // The new list takes up to 3 s to reach each node.
         pay_in_each_scope(situation, gone_ms + 3_500);
     }
+}
+
+/// The host that owns a scope at the start of the drill.
+fn writer_of(situation: &Situation, scope: &str) -> HostIx {
+    let netting = situation.hosts[0].netting.as_ref().expect("the promise needs netting");
+    let owner = netting.placement.owner_of(&Scope::new(scope).expect("a word is the name of a scope"));
+
+    let writer = situation.hosts.iter().position(|host| host.id == *owner);
+    HostIx(writer.expect("the node list of a situation names its hosts"))
 }
 
 fn previous_session_settled(facts: &Facts, host: HostIx) -> Option<Due> {
