@@ -20,7 +20,8 @@ fn call(folder: &Path, build: Build, line: &str) -> Printed {
     // The command runs in this process, whose working directory is another.
     let is_path = |word: &str| word.ends_with(".toml") || word.ends_with(".json") || word == "new";
     let argument = |word| if is_path(word) { folder.join(word).display().to_string() } else { word.into() };
-    let (mut out, mut err) = (Vec::new(), Vec::new());
+    let mut out = Vec::new();
+    let mut err = Vec::new();
     let exit = firedrill::command::run(&Store, folder, line.split(' ').map(argument), &mut out, &mut err);
 
     let text = |bytes| String::from_utf8(bytes).expect("it prints UTF-8");

@@ -251,7 +251,8 @@ mod tests {
             || recipient(u32::try_from(rng.between(0, 20)).unwrap(), rng.u64() >> rng.between(0, 63));
 
         for cut in (0..25).cycle().take(300) {
-            let (one, other) = (draw(), draw());
+            let one = draw();
+            let other = draw();
             let text = one.encode();
 
             assert_eq!(Recipient::parse(&text), Some(one));
